@@ -43,13 +43,13 @@ function simulator(name: string, minutes: number): Harness {
 const properties = unitTests(filesImporting('seeded.ts', ['test/{unit,conformance}/**/*.test.ts']));
 
 export const HARNESSES: Readonly<Record<string, Harness>> = {
-	simulations: { ...restOf(simulations(['test/{sim,whole}/**/*.test.ts'])), ...CODE_AND_GUIDES, minutes: 41 },
+	simulations: { ...restOf(simulations(['test/{sim,whole}/**/*.test.ts'])), ...CODE_AND_GUIDES, minutes: 45 },
 	processes: {
 		...restOf(tests('test/{e2e,integration}/**/*.test.ts', 2)),
 		...CODE,
 		reads: ['docs/guides/**', 'docs/development/embedded-chain.md'],
 		isAlone: true,
-		minutes: 12,
+		minutes: 17,
 	},
 	long: {
 		...tests('test/{long,conformance}/**/*.test.ts'),

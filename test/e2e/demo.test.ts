@@ -9,7 +9,7 @@ import { test } from 'node:test';
 import { CLI_MAIN } from '../support/cli.ts';
 import { alive, descendants } from '../support/descendants.ts';
 import { PATIENCE_MS } from '../support/mesh-bench.ts';
-import { SWEPT, sweep } from '../support/sweep.ts';
+import { LONG } from '../support/sweep.ts';
 import { until } from '../support/until.ts';
 
 const PARTITIONS = 4;
@@ -63,11 +63,11 @@ test('the demo survives a killed prover, pays once per partition, and only the t
 	assert.equal(existsSync(folder), false, 'a successful demo leaves no files');
 });
 
-for (const [signal, rule] of sweep(1, [
+for (const [signal, rule] of [
 	['SIGTERM', 'SIGTERM ends the demo and its child processes'],
 	['SIGKILL', 'the child processes exit when the demo is killed'],
-] as const)) {
-	test(rule, SWEPT, async (t) => {
+] as const) {
+	test(rule, LONG, async (t) => {
 		const demo = spawn(process.execPath, [CLI_MAIN, 'demo', '--json'], { stdio: ['ignore', 'pipe', 'pipe'] });
 		t.after(() => demo.kill('SIGKILL'));
 		const output = { stdout: '', stderr: '' };

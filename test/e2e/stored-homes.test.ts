@@ -17,7 +17,6 @@ import {
 	RELEASE_0_8,
 	RELEASE_0_9,
 	RELEASE_0_10,
-	RELEASE_0_12,
 	RELEASE_0_13,
 	RELEASE_0_14,
 	RELEASE_0_16,
@@ -25,14 +24,14 @@ import {
 } from '../support/release.ts';
 import { silentLog } from '../support/silent-log.ts';
 import { eventually, firstDeadline, HELD_PROVER, unpackHome } from '../support/stored-home.ts';
-import { SWEPT, sweep } from '../support/sweep.ts';
+import { LONG, SWEPT, sweep } from '../support/sweep.ts';
 
 /** The new devnet has executed none of the stored messages, and its genesis may have a faulty sector. */
 const NEW_CHAIN_ALARMS = ['submission-stuck', 'sectors-faulty'];
 
-/** CI checks the data of these homes, and the gate that of the others. release.test.ts starts most of them too. */
-const SAMPLE = [RELEASE_0_12, RELEASE_0_2];
-/** The homes of 0.13, 0.14 and 0.16 have only the records that those releases added. release.test.ts starts them. */
+/** CI checks the data of this home, and the gate that of the others. compatibility.test.ts starts most of them too. */
+const SAMPLE = [RELEASE_0_2];
+/** The homes of 0.13, 0.14 and 0.16 have only the records that those releases added. compatibility.test.ts starts them. */
 const HOMES = [...new Set([...SAMPLE, ...RELEASES])].filter(
 	(release) => ![RELEASE_0_13, RELEASE_0_14, RELEASE_0_16].includes(release),
 );
@@ -300,34 +299,40 @@ test('the stored prover of release 0.8', async (t) => {
 	});
 });
 
-test('the stored prover of release 0.9, whose last proof failed, serves lotus-miner only after a valid one', async (t) => {
-	const { stored, folder, cluster } = await unpackHome(t, RELEASE_0_9);
-	const { id, tokenFile } = stored.attachedNode;
-	const prover = cluster.add('prover', await openHome(join(folder, stored.attachedNode.folder, 'home')));
-	const { root, config } = prover.home.paths;
-	const lotusMiner = await fakeLotusMiner();
-	t.after(() => lotusMiner.close());
-	lotusMiner.methods.ActorAddress = () => 'f01000';
-	lotusMiner.token = (await readFile(join(root, tokenFile), 'utf8')).trim();
-	const held = join(folder, 'held');
-	const worker = JSON.stringify([process.execPath, HELD_PROVER, held, cluster.native]);
-	const edited = (await readFile(config, 'utf8'))
-		.replace('23504', '0')
-		.replace('23505', new URL(lotusMiner.target.href).port)
-		.replace(/^\[native\]$/m, `$&\nworker = ${worker}`);
-	await writeFile(config, edited);
-	await writeFile(held, '');
+test(
+	'the stored prover of release 0.9, whose last proof failed, serves lotus-miner only after a valid one',
+	LONG,
+	async (t) => {
+		const { stored, folder, cluster } = await unpackHome(t, RELEASE_0_9);
+		const { id, tokenFile } = stored.attachedNode;
+		const prover = cluster.add('prover', await openHome(join(folder, stored.attachedNode.folder, 'home')));
+		const { root, config } = prover.home.paths;
+		const lotusMiner = await fakeLotusMiner();
+		t.after(() => lotusMiner.close());
+		lotusMiner.methods.ActorAddress = () => 'f01000';
+		lotusMiner.token = (await readFile(join(root, tokenFile), 'utf8')).trim();
+		const held = join(folder, 'held');
+		const worker = JSON.stringify([process.execPath, HELD_PROVER, held, cluster.native]);
+		const edited = (await readFile(config, 'utf8'))
+			.replace('23504', '0')
+			.replace('23505', new URL(lotusMiner.target.href).port)
+			.replace(/^\[native\]$/m, `$&\nworker = ${worker}`);
+		await writeFile(config, edited);
+		await writeFile(held, '');
 
-	await cluster.startNodes([prover.name], []);
-	assert.equal((await prover.status()).id, id);
-	await eventually('the adapter waits for a valid proof', async () =>
-		(await prover.status()).alarms.some(({ facts }) => /no slot can deliver a verified WindowPoSt/.test(facts.reason)),
-	);
-	assert.equal(lotusMiner.worker('window'), undefined);
+		await cluster.startNodes([prover.name], []);
+		assert.equal((await prover.status()).id, id);
+		await eventually('the adapter waits for a valid proof', async () =>
+			(await prover.status()).alarms.some(({ facts }) =>
+				/no slot can deliver a verified WindowPoSt/.test(facts.reason),
+			),
+		);
+		assert.equal(lotusMiner.worker('window'), undefined);
 
-	await rm(held);
-	await eventually('the worker registers', async () => lotusMiner.worker('window') !== undefined);
-});
+		await rm(held);
+		await eventually('the worker registers', async () => lotusMiner.worker('window') !== undefined);
+	},
+);
 
 test('the homes of release 0.10 that join by address accept their first command again', async (t) => {
 	const { stored, folder, cluster, node, start } = await unpackHome(t, RELEASE_0_10);

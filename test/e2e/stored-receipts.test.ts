@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RELEASES } from '../support/release.ts';
 import { eventually, unpackHome, useRecordedWebhook } from '../support/stored-home.ts';
-import { SWEPT, sweep } from '../support/sweep.ts';
+import { LONG } from '../support/sweep.ts';
 
 const LATEST_FIRST = RELEASES.filter((release) => 'receipts' in release.read('home')).reverse();
 
-for (const release of sweep(1, LATEST_FIRST)) {
-	test(`what ${release.name} has sent is resolved when it ends, and repeated only if it grows`, SWEPT, async (t) => {
+for (const release of LATEST_FIRST) {
+	test(`what ${release.name} has sent is resolved when it ends, and repeated only if it grows`, LONG, async (t) => {
 		const home = await unpackHome(t, release);
 		const { open, ended, grown, failed } = home.stored.receipts;
 		const sent = (status) => home.receiver.requests.map(({ body }) => body).filter((body) => body.status === status);

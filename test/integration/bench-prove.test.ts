@@ -6,6 +6,7 @@ import type { BenchResult } from '../../src/node/proving/prover/bench-prove.ts';
 import { residentCli as cli } from '../support/cli.ts';
 import { ensureParams } from '../support/native-fixtures.ts';
 import { assertReleasedJson } from '../support/release.ts';
+import { LONG } from '../support/sweep.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const root = temporaryFolder('poster-bench-cli-');
@@ -13,6 +14,7 @@ const home = join(root, 'no-home');
 
 test('after the self-test, benchmarks the built-in prover and rust-fil-proofs in the same slot', {
 	timeout: 300_000,
+	...LONG,
 }, async () => {
 	const words = ['bench', 'prove', '--home', home, '--test-parameters', await ensureParams()];
 	const { code, stdout, stderr } = await cli(...words, '--repeat', '1', '--self-test', '--json');

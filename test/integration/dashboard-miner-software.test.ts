@@ -9,6 +9,7 @@ import { run } from '../sim/whole/steps/operator-steps.ts';
 import { World } from '../sim/whole/world.ts';
 import { launchBrowser, needsBrowser, openPage, screenshot } from '../support/browser.ts';
 import { assertLossCause, openPast, tunnel } from '../support/dashboard-tunnel.ts';
+import { LONG } from '../support/sweep.ts';
 
 const MINER = 1100;
 const DEADLINES = [1, 3, 5, 7];
@@ -19,7 +20,7 @@ async function dispute({ chain }, deadline) {
 	await chain.call('Filecoin.MpoolPushMessage', { ...transferFrom(chain.workerOf(MINER)), ...call }, null);
 }
 
-test('the dashboard says what the commands say about the miner software', needsBrowser, async (t) => {
+test('the dashboard says what the commands say about the miner software', { ...needsBrowser, ...LONG }, async (t) => {
 	using world = await World.start({
 		epochMs: 2_000,
 		pollMs: 2_000,

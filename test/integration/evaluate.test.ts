@@ -15,6 +15,7 @@ import { landProofs, TWO_MINERS } from '../support/landed-proofs.ts';
 import { epochsOf, MeshBench, PATIENCE_MS } from '../support/mesh-bench.ts';
 import { startCurio } from '../support/programs/curio/real/cluster.ts';
 import { assertReleasedJson } from '../support/release.ts';
+import { LONG } from '../support/sweep.ts';
 import { until } from '../support/until.ts';
 
 const HELD_PROVER = join(import.meta.dirname, '../support/fakes/held-prover.ts');
@@ -37,7 +38,7 @@ async function listeningSockets(pids) {
 	return open.filter((file) => listening.includes(file));
 }
 
-test('evaluate', async (t) => {
+test('evaluate', LONG, async (t) => {
 	const bench = await MeshBench.start(t, TWO_MINERS);
 	const { chain } = bench.cluster;
 	await landProofs(bench);

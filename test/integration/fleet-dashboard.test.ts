@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { claimRow } from '../../src/node/operations/control/views.ts';
 import { launchBrowser, needsBrowser, openPage, screenshot } from '../support/browser.ts';
 import { HOUR_MS, NOW_MS, pastRow, serveFleet } from '../support/fleet-dashboard.ts';
+import { LONG } from '../support/sweep.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 import { holder, item, result } from '../support/views.ts';
 
@@ -52,7 +53,7 @@ async function assertFirstScreen(page, name, onBoth, onDesktop = []) {
 	}
 }
 
-test('the page of a fleet', needsBrowser, async (t) => {
+test('the page of a fleet', { ...needsBrowser, ...LONG }, async (t) => {
 	await using browser = await launchBrowser();
 	await t.test('healthy rows fold away, and a lost block stands beside "safe"', (t) => lostBlock(t, browser));
 	await t.test('a lost disk is on the first screen, with the power and the time', (t) => lostDisk(t, browser));

@@ -20,6 +20,7 @@ import { repeat } from '../support/flooding.ts';
 import { gossipFrame, gossipMessage, topicsOf, varint } from '../support/protobuf.ts';
 import { framed, prefixed, requestOf } from '../support/requests.ts';
 import { type ServingNode, startServingNode } from '../support/serving-node.ts';
+import { LONG } from '../support/sweep.ts';
 import { until } from '../support/until.ts';
 
 const NETWORK = 'testing';
@@ -225,7 +226,7 @@ test('malformed input on any protocol resets the stream, is counted and affects 
 	});
 });
 
-test('an endless trickle of bytes does not keep a stream open', async () => {
+test('an endless trickle of bytes does not keep a stream open', LONG, async () => {
 	await withMesh(async ({ victim, friend, hostile, answers }) => {
 		const guest = await hostile();
 		const protocols = (await guest.protocols()).filter((protocol) => FORMS[protocol] !== 'closed');

@@ -9,6 +9,7 @@ import { REHEARSAL_PATIENCE_EPOCHS } from '../../src/node/monitoring/observation
 import { cli } from '../support/cli.ts';
 import { epochsOf, MeshBench, prepareStandInKey, SETTLE_EPOCHS } from '../support/mesh-bench.ts';
 import { FAST, slowMount, WITHOUT_FUSE } from '../support/slow-mount.ts';
+import { LONG } from '../support/sweep.ts';
 
 const MINER = 1000;
 /** Short epochs let a check time out after its least patience. */
@@ -85,7 +86,10 @@ test('a hung mount stops neither the store nor the submitter', { skip: WITHOUT_F
 	bench.finish();
 });
 
-test('a path that is mounted again works, although the old calls never return', { skip: WITHOUT_FUSE }, async (t) => {
+test('a path that is mounted again works, although the old calls never return', {
+	skip: WITHOUT_FUSE,
+	...LONG,
+}, async (t) => {
 	const bench = await MeshBench.startWithStandIn(t, [{ id: MINER, deadlines: { 1: [0, 1] } }]);
 	const disk = await bench.storage('disk', { [MINER]: [0, 1] });
 	const options = { at: join(bench.folder, 'share'), nameCacheSeconds: 0, pageCache: false };

@@ -12,7 +12,7 @@ import { decodeSnapshot, encodeSnapshot } from '../../support/core-snapshot.ts';
 import { memoryLog } from '../../support/memory-log.ts';
 import { memoryMetrics } from '../../support/memory-metrics.ts';
 import { replayed } from '../../support/recording.ts';
-import { SWEPT, sweep } from '../../support/sweep.ts';
+import { LONG, SWEPT, sweep } from '../../support/sweep.ts';
 import { systemClock } from '../../support/system-clock.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { FAULT_CLASSES } from './faults.ts';
@@ -102,7 +102,7 @@ for (const [seed, fromMs] of sweep(1, [
 	});
 }
 
-test('replay --compare detects a changed claim reason', async () => {
+test('replay --compare detects a changed claim reason', LONG, async () => {
 	let claims = 0;
 	const change = (made: Step): Step => ({
 		...made,

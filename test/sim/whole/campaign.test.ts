@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { LONG } from '../../support/sweep.ts';
 import { isOverBudget, playAll } from './campaign.ts';
 import { range } from './layout.ts';
 import { drawPlan, type Plan } from './plan.ts';
@@ -8,7 +9,7 @@ test('a run may send 1.3 messages per fault, and a replay of a few seeds more', 
 	assert.deepEqual([isOverBudget(130, 100), isOverBudget(131, 100), isOverBudget(6, 3)], [false, true, false]);
 });
 
-test('a seed repeats exactly: every timer, log line and notification', async () => {
+test('a seed repeats exactly: every timer, log line and notification', LONG, async () => {
 	// A new kind of fault changes every seed, so the test looks for a short plan that notifies.
 	const isShort = ({ old, faults, repair, layout }: Plan): boolean =>
 		!old &&

@@ -54,17 +54,17 @@ for (const caller of sweep(1, ['ext-prover', 'damocles', 'lotus', 'curio'] as co
 	});
 }
 
-for (const [kind, place, caller, leftEpochs] of sweep(1, [
+for (const [kind, place, caller, leftEpochs] of [
 	['proofs-killed', 'prover-1', undefined, 9],
 	['proofs-killed', 'prover-1', 'curio', 9],
 	['spool-full', 'prover-1', 'curio', 9],
 	['mount-stale', '/mnt/d0', undefined, 22],
 	['storage-frozen', 'storage-1', 'lotus', 22],
 	['full-node-hangs', 'lotus-1', undefined, 12],
-] as const)) {
+] as const) {
 	test(
 		`${kind} passes ${leftEpochs} epochs before the close, and ${caller ?? 'the mesh'} lands the proof`,
-		SWEPT,
+		LONG,
 		() => {
 			const epoch = CHALLENGE - 1;
 			// A slot chooses its engine by a request's time, which assumes the epochs of mainnet.

@@ -18,13 +18,14 @@ import {
 import { json } from '../../sim/whole/steps/operator-steps.ts';
 import { World } from '../../sim/whole/world.ts';
 import { MemoryStore } from '../../support/fakes/memory-store.ts';
+import { LONG } from '../../support/sweep.ts';
 
 const FIRST = 1100;
 const SECOND = 1101;
 const UNUSED = 1102;
 const HIGH_BASE_FEE = 20_000_000_000n;
 
-test('years in service', async (t) => {
+test('years in service', LONG, async (t) => {
 	const stored = { '/old': { [FIRST]: [0] }, '/new': { [FIRST]: [0, 1, 2, 3], [SECOND]: [0, 1, 2] } };
 	using world = await World.start({
 		...TIMING,

@@ -5,15 +5,15 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SWEPT, sweep } from '../../../support/sweep.ts';
+import { LONG } from '../../../support/sweep.ts';
 import { drawCase } from './draw.ts';
 import { PLAYERS } from './play.ts';
 import { Trial } from './trial.ts';
 
 const FIVE_MINUTES_EPOCHS = 10;
 
-for (const one of sweep(1, [30, 1, 22]).map(drawCase)) {
-	test(`the advice for a ${one.task} (${one.part}, ${one.setup}) gives away five minutes at most`, SWEPT, async () => {
+for (const one of [30, 1, 22].map(drawCase)) {
+	test(`the advice for a ${one.task} (${one.part}, ${one.setup}) gives away five minutes at most`, LONG, async () => {
 		const trial = new Trial(one);
 		const { outcome, detail, allowed } = await PLAYERS[one.task](trial);
 		assert.deepEqual([outcome, trial.pages.findings], ['held', []], detail);

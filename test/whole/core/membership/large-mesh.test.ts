@@ -16,10 +16,11 @@ import { claimsOf, decisions, epochsOf } from '../../../sim/whole/steps/deadline
 import { inject, statesOf } from '../../../sim/whole/steps/monitored.ts';
 import { World } from '../../../sim/whole/world.ts';
 import { MemoryNode } from '../../../support/fakes/memory-mesh.ts';
+import { LONG } from '../../../support/sweep.ts';
 
 const SECOND_MS = 1000;
 
-test('a partly connected mesh', async (t) => {
+test('a partly connected mesh', LONG, async (t) => {
 	using world = await World.start(largeLayout(32, 1));
 	const seconds = (count: number) => world.time.run(count * SECOND_MS);
 	const untilQuiet = () => seconds(65);

@@ -12,6 +12,7 @@ import { webhookOf } from '../../../sim/whole/receivers.ts';
 import { inject } from '../../../sim/whole/steps/monitored.ts';
 import { World } from '../../../sim/whole/world.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
+import { LONG } from '../../../support/sweep.ts';
 
 /** Members notice the same fault this far apart. */
 const START_TOLERANCE_MS = 20_000;
@@ -50,7 +51,7 @@ test('a read of any route fetches the reports if they were due to be dropped, ev
 	assert.equal(fetches.mock.callCount(), 1);
 });
 
-test('a member of a large mesh that only stores sectors', async (t) => {
+test('a member of a large mesh that only stores sectors', LONG, async (t) => {
 	using world = await World.start(largeLayout(31, 1, 6_000));
 	const random = Random.of(1, 'faults');
 	// The first servers have each sector twice. Faults strike those, and the operator reads the others.

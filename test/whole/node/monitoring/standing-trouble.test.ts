@@ -44,7 +44,7 @@ async function assertFaultsAddNoPasses(world: World) {
 	assert.ok(healthy > 0 && withFaults <= 1.2 * healthy, `${withFaults} passes against ${healthy}`);
 }
 
-test('faulty sectors and a dead server add no monitoring passes to a small mesh', async () => {
+test('faulty sectors and a dead server add no monitoring passes to a small mesh', LONG, async () => {
 	using world = await start(7);
 	await assertFaultsAddNoPasses(world);
 });

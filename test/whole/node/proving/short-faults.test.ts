@@ -9,7 +9,7 @@ import { FAULTS } from '../../../sim/whole/faults/index.ts';
 import { type Layout, type MachineLayout, type Mode, range } from '../../../sim/whole/layout.ts';
 import { CHALLENGE, CLOSE, DUE } from '../../../sim/whole/plan.ts';
 import { World } from '../../../sim/whole/world.ts';
-import { SWEPT, sweep } from '../../../support/sweep.ts';
+import { LONG } from '../../../support/sweep.ts';
 
 const MINER = 1000;
 const EPOCH_MS = 30_000;
@@ -99,8 +99,8 @@ function layoutOf({ setup, fault }: Case): Layout {
 	};
 }
 
-for (const one of sweep(1, CASES)) {
-	test(`${one.setup}: ${one.fault} at epoch ${one.at} of the deadline costs no sector`, SWEPT, async () => {
+for (const one of CASES) {
+	test(`${one.setup}: ${one.fault} at epoch ${one.at} of the deadline costs no sector`, LONG, async () => {
 		using world = await World.create(layoutOf(one));
 		const { chain } = world;
 		for (const machine of world.machines) {

@@ -98,7 +98,7 @@ test('without an entry, the mesh keeps sending until it has seen a proof of the 
 	assert.deepEqual(world.chain.faults(1000), []);
 });
 
-test('`mode shadow` waits for a begun batch only until its close, even without a full node', async () => {
+test('`mode shadow` waits for a begun batch only until its close, even without a full node', LONG, async () => {
 	const miner = { mode: 'standby', partitionSectors: 1, deadlines: { 1: [0, 1] } };
 	using world = await create('lotus', miner, { proveMs: 16 * EPOCH_MS });
 	const [main, [lotus]] = [world.machine('main'), world.callers];

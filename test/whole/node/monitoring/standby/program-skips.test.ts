@@ -59,8 +59,8 @@ for (const caller of sweep(1, ['lotus', 'curio', 'damocles'] as const)) {
 	});
 }
 
-for (const mode of sweep(1, ['shadow', 'watch'] as const)) {
-	test(`in ${mode} mode, the command in the page of a skip saves the next deadline`, SWEPT, async () => {
+for (const mode of ['shadow', 'watch'] as const) {
+	test(`in ${mode} mode, the command in the page of a skip saves the next deadline`, LONG, async () => {
 		using world = await afterFirstSkip(mode);
 		const { text } = await expectNext(world, 'critical sectors-at-risk');
 		const [, command] = /`poster-node (mode [^`]+)`/.exec(text);
@@ -208,7 +208,7 @@ test(
 	},
 );
 
-test('Curio machines that both prove and store lose nothing when they start one after the other', async () => {
+test('Curio machines that both prove and store lose nothing when they start one after the other', LONG, async () => {
 	const softwareMachines = [
 		{ name: 'first', stores: ['/a'], proves: 'window' as const },
 		{ name: 'second', stores: ['/b', '/c'], proves: 'window' as const },

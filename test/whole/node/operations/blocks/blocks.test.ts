@@ -68,7 +68,7 @@ const incidents = async (world: World, code: string) =>
 	(await world.machine('chain').get('/alerts')).incidents.filter((one) => one.code === code);
 const WINNING = { hasWinning: true, epochMs: 30_000 };
 
-test('two chain nodes count each block once, and notify a stopped mining loop once', async () => {
+test('two chain nodes count each block once, and notify a stopped mining loop once', LONG, async () => {
 	using world = await start([1], { caller: 'lotus', machines: [{ ...CHAIN, name: 'chain-2' }] });
 	await mine(world, NOTICE_EPOCHS, MINER);
 	const last = world.chain.height;

@@ -6,11 +6,12 @@ import type { Machine } from '../../../../sim/whole/machine.ts';
 import { epochsOf, TIMING, untilLanded } from '../../../../sim/whole/steps/deadline-steps.ts';
 import { run } from '../../../../sim/whole/steps/operator-steps.ts';
 import { World } from '../../../../sim/whole/world.ts';
+import { LONG } from '../../../../support/sweep.ts';
 
 const MINER = 1100;
 const config = { metrics: { address: '0.0.0.0:9100' } };
 
-test('every member exports one series for each open notification', async (t) => {
+test('every member exports one series for each open notification', LONG, async (t) => {
 	const store = (index: number) => ({
 		name: `store-${index}`,
 		roles: ['storage'] as const,

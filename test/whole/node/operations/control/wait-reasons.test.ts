@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { claimsOf, epochsOf, TIMING } from '../../../../sim/whole/steps/deadline-steps.ts';
 import { json, run } from '../../../../sim/whole/steps/operator-steps.ts';
 import { World } from '../../../../sim/whole/world.ts';
+import { LONG } from '../../../../support/sweep.ts';
 
 const MINER = 1100;
 
@@ -59,7 +60,7 @@ function startWith(...machines) {
 	return World.start({ ...TIMING, startEpoch: epochsOf(0).open, miners, machines: [MAIN, ...machines] });
 }
 
-test('without a fitting slot, compute gives the reason and ends, and the verdict blames no spool', async () => {
+test('without a fitting slot, compute gives the reason and ends, and the verdict blames no spool', LONG, async () => {
 	using world = await startWith(forOtherMiner('other'));
 	await world.epochs(4);
 	assert.match((await world.verdicts())[0].reason, /No prover has a slot for f01100/);

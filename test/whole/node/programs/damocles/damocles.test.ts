@@ -121,7 +121,7 @@ async function skipAfter(world: World, deadline: number): Promise<string | undef
 	return (await incidentsOf(world.machine('one'), 'sectors-at-risk'))[0]?.detail;
 }
 
-test('a skip names the store without sectorstore.json, and only a proof of that store ends it', async () => {
+test('a skip names the store without sectorstore.json, and only a proof of that store ends it', LONG, async () => {
 	using world = await afterSkip();
 	assert.match(await skipAfter(world, 2), /are stored in \/b on one\./);
 	assert.equal(await skipAfter(world, 3), undefined);

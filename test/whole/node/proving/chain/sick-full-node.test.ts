@@ -294,13 +294,13 @@ test('two full nodes that both fail slowly cost no proof, and page nobody', LONG
 	assert.doesNotMatch(sent(world).join(), /critical/);
 });
 
-for (const [permille, kind] of sweep(1, [
+for (const [permille, kind] of [
 	[500, 'HTTP'],
 	[500, 'JSON-RPC'],
 	[20, 'HTTP'],
 	[20, 'JSON-RPC'],
-])) {
-	test(`${permille / 10}% of all calls get ${kind} errors, which costs no proof and warns once`, SWEPT, async () => {
+]) {
+	test(`${permille / 10}% of all calls get ${kind} errors, which costs no proof and warns once`, LONG, async () => {
 		using world = await World.start({ ...LAYOUT, startEpoch: challenge - 12 });
 		await world.untilHealthy();
 		const repair = failAtRandom(world.chain.fullNodes[0], permille, [FAILURES[kind]]);
@@ -316,15 +316,15 @@ for (const [permille, kind] of sweep(1, [
 	});
 }
 
-for (const [permille, kind, afterMs, hasDeadFallback] of sweep(1, [
+for (const [permille, kind, afterMs, hasDeadFallback] of [
 	[950, 'JSON-RPC', 0, true],
 	[950, 'HTTP', 0, false],
 	[950, 'HTTP', 10_000, false],
 	[990, 'HTTP', 0, true],
 	[990, 'JSON-RPC', 0, false],
-])) {
+]) {
 	const fault = `${permille / 10}% of all calls get ${kind} errors in ${afterMs} ms`;
-	test(`while ${fault}${hasDeadFallback ? ' and the fallback is down' : ''}, no miner is safe`, SWEPT, async () => {
+	test(`while ${fault}${hasDeadFallback ? ' and the fallback is down' : ''}, no miner is safe`, LONG, async () => {
 		const machines = [{ ...LAYOUT.machines[0], fullNodes: hasDeadFallback ? [0, 1] : [0] }];
 		using world = await World.start({ ...LAYOUT, machines, startEpoch: challenge - 100 });
 		await world.untilHealthy();

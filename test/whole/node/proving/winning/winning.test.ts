@@ -9,6 +9,7 @@ import { CHALLENGE, DUE } from '../../../../sim/whole/plan.ts';
 import { complete, layoutOf, SECTORS } from '../../../../sim/whole/steps/monitored.ts';
 import { World } from '../../../../sim/whole/world.ts';
 import { tagProof } from '../../../../support/fakes/tag-verifier.ts';
+import { LONG } from '../../../../support/sweep.ts';
 
 const MINER = 1300;
 const PER_EPOCH = 5;
@@ -104,7 +105,7 @@ function withLotus(mode: string, main: object, ...others: object[]): Promise<Wor
 const workersOf = (world: World) => ['window', 'winning'].filter((kind) => world.callers[0].server.worker(kind));
 const verdictOf = async (world: World) => (await world.machine('one').get('/verdicts')).verdicts[0];
 
-test('a prover without slots is offered for blocks, and never stands in for the WindowPoSt prover', async () => {
+test('a prover without slots is offered for blocks, and never stands in for the WindowPoSt prover', LONG, async () => {
 	const window = { name: 'window', roles: ['prover'], config: { winning: false } };
 	using world = await withLotus('watch', { roles: ['chain', 'storage'] }, window, WINNING_ONLY);
 	const [one, prover, blocks] = world.machines;

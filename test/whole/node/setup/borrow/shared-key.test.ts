@@ -38,25 +38,29 @@ for (const isBatch of sweep(1, [false, true])) {
 	);
 }
 
-test('the first full node assigns every nonce, and the fallback does so only while the first is down', async () => {
-	using world = await attached({ roles: ['chain', 'submitter'], fullNodes: [0, 1] });
-	const { chain } = world;
-	await world.machine('first').installToken('sign');
-	world.callers[0].kill();
-	await run(world, BORROW, ['mode', 'active']);
-	const assigners: number[] = [];
-	for (const fullNode of chain.fullNodes) {
-		fullNode.around = async (method, serve) => {
-			const answer = await serve();
-			const isLost = method === 'MpoolPushMessage' && assigners.push(fullNode.index) === 1;
-			return isLost ? { status: 502, body: '' } : answer;
-		};
-	}
-	await lands(world, 1, 60);
-	chain.fullNodes[0].kill();
-	await lands(world, 2, 70);
-	assert.deepEqual(assigners, [0, 0, 1]);
-});
+test(
+	'the first full node assigns every nonce, and the fallback does so only while the first is down',
+	LONG,
+	async () => {
+		using world = await attached({ roles: ['chain', 'submitter'], fullNodes: [0, 1] });
+		const { chain } = world;
+		await world.machine('first').installToken('sign');
+		world.callers[0].kill();
+		await run(world, BORROW, ['mode', 'active']);
+		const assigners: number[] = [];
+		for (const fullNode of chain.fullNodes) {
+			fullNode.around = async (method, serve) => {
+				const answer = await serve();
+				const isLost = method === 'MpoolPushMessage' && assigners.push(fullNode.index) === 1;
+				return isLost ? { status: 502, body: '' } : answer;
+			};
+		}
+		await lands(world, 1, 60);
+		chain.fullNodes[0].kill();
+		await lands(world, 2, 70);
+		assert.deepEqual(assigners, [0, 0, 1]);
+	},
+);
 
 for (const [minutes, balancerMs] of sweep(0, [[2], [5], [3, 60_000]])) {
 	const where = balancerMs ? ', behind a balancer that gives up,' : '';
@@ -185,7 +189,7 @@ test('a rescue behind a dropped message pages in time, with the transfer that le
 	await assertPaidOnce(world, 2);
 });
 
-test('a proof that the full node sent while the node died is not sent again, and its fee is raised', async () => {
+test('a proof that the full node sent while the node died is not sent again, and its fee is raised', LONG, async () => {
 	using world = await attached();
 	const { chain } = world;
 	const node = world.machine('first');

@@ -4,8 +4,9 @@ import { test } from 'node:test';
 import { epochsOf } from '../../../../../sim/whole/steps/deadline-steps.ts';
 import { complete, inject, startHealthy } from '../../../../../sim/whole/steps/monitored.ts';
 import { json, run } from '../../../../../sim/whole/steps/operator-steps.ts';
+import { LONG } from '../../../../../support/sweep.ts';
 
-test('each loss of a miner software that proves alone gets its cause', async (t) => {
+test('each loss of a miner software that proves alone gets its cause', LONG, async (t) => {
 	const miners = [{ id: 1000, mode: 'watch', deadlines: { 1: [1, 2], 2: [3], 4: [4] } }] as const;
 	using world = await startHealthy([{ ...complete('main'), hasRecord: true }], { caller: 'lotus', miners });
 	const main = world.machine('main');

@@ -5,7 +5,7 @@ import { encodeCbor } from '../../../../../../src/codec/cbor.ts';
 import { type MachineLayout, range } from '../../../../../sim/whole/layout.ts';
 import { DUE, inject, layoutOf } from '../../../../../sim/whole/steps/monitored.ts';
 import { World } from '../../../../../sim/whole/world.ts';
-import { SWEPT, sweep } from '../../../../../support/sweep.ts';
+import { LONG } from '../../../../../support/sweep.ts';
 
 const EPOCH_MS = 10_000;
 const PARTITION_SECTORS = 4;
@@ -53,8 +53,8 @@ async function start({ provers, partitions }: Case): Promise<World> {
 	return world;
 }
 
-for (const one of sweep(1, CASES)) {
-	test(`a disk that returns within the page's time costs no sector: ${one.name}`, SWEPT, async () => {
+for (const one of CASES) {
+	test(`a disk that returns within the page's time costs no sector: ${one.name}`, LONG, async () => {
 		using world = await start(one);
 		const { chain } = world;
 		const { challenge, close } = chain.deadline(1000, DUE);

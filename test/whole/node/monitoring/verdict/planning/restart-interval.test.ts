@@ -4,11 +4,12 @@ import { test } from 'node:test';
 import { epochsOf } from '../../../../../sim/whole/steps/deadline-steps.ts';
 import { complete, SECTORS, startHealthy } from '../../../../../sim/whole/steps/monitored.ts';
 import { run } from '../../../../../sim/whole/steps/operator-steps.ts';
+import { LONG } from '../../../../../support/sweep.ts';
 
 const EPOCH_MS = 4_000;
 const { open, close } = epochsOf(2);
 
-test('a storage node beside Curio can restart while Curio reads its disk', async () => {
+test('a storage node beside Curio can restart while Curio reads its disk', LONG, async () => {
 	using world = await startHealthy(
 		[
 			{ ...complete('one'), hasRecord: true, fullNodes: [-1], disks: { '/a': { 1000: [1, 3] } } },

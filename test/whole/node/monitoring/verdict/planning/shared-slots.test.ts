@@ -36,7 +36,7 @@ async function threeStaggeredMiners(): Promise<World> {
 	return world;
 }
 
-test('three staggered miners that just fit into one slot all land, without a page', async () => {
+test('three staggered miners that just fit into one slot all land, without a page', LONG, async () => {
 	using world = await threeStaggeredMiners();
 	await assertAllLand(world);
 	await expectNone(world, 1);
