@@ -4,8 +4,8 @@
  * 1. Every call ends. It has a timeout, a number of attempts, and a limit on the pauses that it waits for.
  * 2. A due proof comes first. A method that proofs can do without (methods.ts) pauses no other method, and cannot take
  *    every place in the queue. Proving gives it up after two seconds of refusals.
- * 3. Repeated failures back off (call-queue.ts). A node's pause ends within 16 s, whatever `Retry-After` says, because
- *    a due proof may have only one epoch left. That header binds only commands, and calls that have an alternative.
+ * 3. Repeated failures of any kind back off (call-queue.ts). A due proof may have only one epoch left, so a node's pause
+ *    ends within 16 s, whatever `Retry-After` says. That header binds only commands, and calls with an alternative.
  * 4. A call moves on instead of waiting only if another full node can take it (failover.ts).
  * 5. A call that must run once is repeated by no layer, unless a rate limit has refused it before it ran.
  *
@@ -55,7 +55,10 @@ export async function ask<T>(endpoint: RpcEndpoint, request: ChainRequest<T>, si
 			return answer;
 		} catch (error) {
 			if (signal.aborted || !(error instanceof PosterError)) throw error;
-			if (isTurnedAway(error)) queue.noteFailure(method, error, endpoint.isForCommand);
+			const isRandom = mayBeRandom(error) && !request.isAnswer?.(error);
+			// A limiter may also drop the connection, or answer with an error that we do not know.
+			const isRefused = isTurnedAway(error) || (isRandom && health.hasAnswered);
+			if (isRefused) queue.noteFailure(method, error, endpoint.isForCommand);
 			else if (error.code === 'chain-rpc') queue.noteAnswer(method);
 			health.noteFailure(method, error, queue.shutMs);
 			// A call with a brief timeout does not show that the method hangs.
@@ -67,7 +70,7 @@ export async function ask<T>(endpoint: RpcEndpoint, request: ChainRequest<T>, si
 				// Our own repeats may have used up the rate limit, which must not hide the error that caused them.
 				if (failure === undefined && attempt < ATTEMPTS) continue;
 			} else {
-				if (!effort.mayRepeat || !mayBeRandom(error) || request.isAnswer?.(error)) throw error;
+				if (!effort.mayRepeat || !isRandom) throw error;
 				failure = error;
 				spentMs += clock.now() - start;
 				if (attempt < ATTEMPTS && spentMs < repeatMs(endpoint, request)) continue;

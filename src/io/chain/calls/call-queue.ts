@@ -112,7 +112,7 @@ export class CallQueue {
 		this.#refused.clear();
 	}
 
-	/** Takes each attempt that a server has turned away. With `obeysRetryAfter`, that header holds up every call. */
+	/** Takes each attempt that a limiter may have refused. With `obeysRetryAfter`, that header holds up every call. */
 	noteFailure(method: Method, error: PosterError, obeysRetryAfter = false): void {
 		// After a pause the count starts again, so that a load balancer with few live daemons still gets enough attempts.
 		const inRow = ((this.#failuresInRow.get(method) ?? 0) + 1) % FAILURES_IN_ROW;

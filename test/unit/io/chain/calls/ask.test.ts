@@ -98,13 +98,15 @@ test('Retry-After holds up a command, but not a node without another full node',
 });
 
 for (const [what, refusal] of Object.entries({
-	'HTTP 503': { status: 503 },
-	'a JSON-RPC error': { error: { code: -32005, message: 'Rate limit exceeded' } },
+	'HTTP 503': () => ({ status: 503 }),
+	'a JSON-RPC error': () => ({ error: { code: -32005, message: 'Rate limit exceeded' } }),
+	'an error that we do not know': () => ({ error: { code: 1, message: 'quota used up' } }),
+	'a dropped connection': () => Promise.reject(new Error('socket hang up')),
 })) {
 	test(`a limit of five calls a second that answers with ${what} fails no call`, async (t) => {
 		const served = [];
 		const { run, needed, clock, calls } = open(t, () => {
-			if (served.filter((time) => time > clock.now() - 1_000).length >= 5) return refusal;
+			if (served.filter((time) => time > clock.now() - 1_000).length >= 5) return refusal();
 			served.push(clock.now());
 		});
 		assert.partialDeepStrictEqual(await run(Promise.all(Array.from({ length: 100 }, needed))), { status: 'fulfilled' });

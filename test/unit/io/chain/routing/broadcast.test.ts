@@ -4,7 +4,6 @@ import { type TestContext, test } from 'node:test';
 import { signedMessageFromJson } from '../../../../../src/codec/chain/lotus-json.ts';
 import { signedMessageCid } from '../../../../../src/codec/chain/message.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
-import { ATTEMPTS } from '../../../../../src/io/chain/calls/ask.ts';
 import { LotusChain } from '../../../../../src/io/chain/lotus-chain.ts';
 import { recordedResult } from '../../../../support/lotus-replay.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
@@ -100,16 +99,16 @@ test('a message that is outbid on the followed node is reported, even if a faste
 });
 
 test('a fallback that missed a message gets it later, while the message is pending', async (t) => {
-	const { chain, answers, state, idle, afterRead } = await open(t, accepts, refuses('loading state: not found'));
+	const { chain, answers, state, idle, afterRead } = await open(t, accepts, refuses('not enough funds'));
 	assert.deepEqual(await afterRead(), [0, 0], 'a message that this node never pushed is left alone');
 	await chain.push(signed);
 	await idle();
-	assert.deepEqual(await afterRead(), [1, ATTEMPTS + 1]);
+	assert.deepEqual(await afterRead(), [1, 2]);
 	state.pool = [];
-	assert.deepEqual(await afterRead(), [1, ATTEMPTS + 1]);
+	assert.deepEqual(await afterRead(), [1, 2]);
 	[state.pool, answers[1]] = [[json], accepts];
-	assert.deepEqual(await afterRead(), [1, ATTEMPTS + 2]);
-	assert.deepEqual(await afterRead(), [1, ATTEMPTS + 2]);
+	assert.deepEqual(await afterRead(), [1, 3]);
+	assert.deepEqual(await afterRead(), [1, 3]);
 });
 
 test('a full node that a reload adds gets each pending message once', async (t) => {

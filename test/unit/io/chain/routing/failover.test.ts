@@ -17,6 +17,7 @@ import {
 	scriptedNode,
 } from '../../../../support/scripted-node.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
+import { until } from '../../../../support/until.ts';
 
 const NETWORK = 'testing';
 const version = { Version: 'test', APIVersion: 1, BlockDelay: 30 };
@@ -94,7 +95,7 @@ test('a fallback on the wrong network is never used, even when all others are do
 	);
 	assert.deepEqual(fallback.asked(), ['StateNetworkName', 'StateNetworkName']);
 	first.network = NETWORK;
-	await chain.version();
+	await until('the pause has ended', () => chain.version().then(Boolean, () => false));
 });
 
 test("a full node's network is checked again after an outage", async (t) => {
