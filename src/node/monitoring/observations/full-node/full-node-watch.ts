@@ -10,6 +10,7 @@
  */
 
 import type { TipSet } from '../../../../domain/chain.ts';
+import { epoch as toEpoch } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import type { Clock } from '../../../../ports/clock.ts';
@@ -18,7 +19,7 @@ import type { Needs } from '../../../base/node-base.ts';
 import type { ReportedAlarm } from '../sectors/alarms/sector-alarms.ts';
 import type { DeadlineSummary, MinerSummary } from '../sectors/api.ts';
 import { dueSectors } from '../sectors/chain/due-sectors.ts';
-import { SparseChain } from './sparse-chain.ts';
+import { RECENT_TIPSETS, SparseChain } from './sparse-chain.ts';
 
 /** A head must be unchanged for at least this long to count as stalled, however short the epochs are. */
 const CHAIN_STALL_MIN_MS = 5_000;
@@ -32,7 +33,7 @@ export interface FullNodeOptions {
 	/** The epoch that the other chain nodes report, or -1. */
 	readonly meshEpoch: () => number;
 	readonly epochMs: () => number;
-	/** Block timestamps follow the wall clock only on public networks. */
+	/** Only public networks follow the wall clock. A test chain may pause, or skip epochs. */
 	readonly isPublic: boolean;
 }
 
@@ -50,6 +51,7 @@ export class FullNodeWatch {
 	#upgradeEpoch: number | undefined;
 	/** The network version, and the head at which it was last read. */
 	#version: { readonly value: number; readonly at: TipSet } | undefined;
+	#hasLookedBack = false;
 
 	constructor({ clock }: Needs<'clock'>, options: FullNodeOptions) {
 		this.#clock = clock;
@@ -71,6 +73,21 @@ export class FullNodeWatch {
 		const value = await chain.networkVersion(at.key);
 		if (value > (this.#version?.value ?? value)) this.#upgradeEpoch = at.height;
 		this.#version = { value, at };
+	}
+
+	/** Reads the tipsets before this node's start once, so that a restart does not make a sparse chain look sound. */
+	async lookBack(chain: Pick<Chain, 'tipSetByHeight'>): Promise<void> {
+		let child = this.head();
+		if (this.#hasLookedBack || !this.#options.isPublic || child === undefined) return;
+		const nullRounds: number[] = [];
+		while (nullRounds.length < RECENT_TIPSETS && child.height > 0) {
+			// For a null round, the full node returns the last tipset before it.
+			const parent: TipSet = await chain.tipSetByHeight(toEpoch(child.height - 1), child.key);
+			nullRounds.unshift(child.height - parent.height - 1);
+			child = parent;
+		}
+		for (const count of nullRounds) this.#chain.noteTipSet(count);
+		this.#hasLookedBack = true;
 	}
 
 	alarms(miners: readonly MinerSummary[]): readonly ReportedAlarm[] {

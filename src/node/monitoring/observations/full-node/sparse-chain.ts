@@ -16,6 +16,9 @@ import { limits } from '../../../../domain/limits.ts';
 /** The chain is sparse from the first score, or from a stall, until the second. The distance prevents flapping. */
 const SCORE = { sparse: 15, sound: 5 };
 
+/** The tipsets that a start looks back at. They suffice for a chain with two null rounds after each. */
+export const RECENT_TIPSETS = SCORE.sparse + 1;
+
 export class SparseChain {
 	#last: { readonly head: TipSet; readonly at: number } | undefined;
 	#score = 0;
@@ -36,7 +39,11 @@ export class SparseChain {
 		const isChild = head.parents.some((cid) => last.head.key.includes(cid));
 		// A test chain skips epochs in no time, and a full node that syncs passes old null rounds as quickly.
 		const passedEpochs = Math.floor((now - last.at) / epochMs);
-		const nullRounds = isChild ? Math.min(head.height - last.head.height - 1, passedEpochs) : 0;
+		this.noteTipSet(isChild ? Math.min(head.height - last.head.height - 1, passedEpochs) : 0);
+	}
+
+	/** Counts a tipset that has followed so many null rounds. */
+	noteTipSet(nullRounds: number): void {
 		const score = this.#score + Math.min(nullRounds, limits.chainStallEpochs) - 1;
 		this.#score = Math.max(0, Math.min(score, SCORE.sparse));
 		if (this.#score === SCORE.sparse || nullRounds >= limits.chainStallEpochs) this.#isSparse = true;

@@ -40,7 +40,7 @@ function setup({ meshEpoch = -1, isPublic = false, miners = ['f01000'] } = {}) {
 		}
 		return marks;
 	};
-	return { clock, chain, pass, mine };
+	return { clock, chain, watch, pass, mine };
 }
 
 test('a head that does not move is stalled after 10 epochs, until it moves', async () => {
@@ -92,6 +92,22 @@ test('a chain of mostly empty epochs raises one alarm, which ends ten full epoch
 		assert.match(await mine(fork), /^\.{1,40}!{30,}$/, String(fork));
 		assert.match((await pass(1, 0))[0].facts.reason, /mostly empty/);
 		assert.equal(await mine(repeated(10, 0)), '!!!!!!!!!.');
+	}
+});
+
+test('a node that starts on a sparse public chain knows that at once', async () => {
+	for (const [apart, isPublic, isHealthy] of [
+		[1, true, true],
+		[2, true, true],
+		[3, true, false],
+		[3, false, true],
+	]) {
+		const { clock, chain, watch } = setup({ isPublic });
+		chain.height = 300;
+		clock.advance(chain.height * EPOCH_MS);
+		await watch.lookBack({ tipSetByHeight: async (height) => ({ height: height - (height % apart) }) });
+		assert.equal(watch.isHealthy, isHealthy, `a tipset in every ${apart} epochs`);
+		await watch.lookBack({ tipSetByHeight: () => assert.fail('it reads them only once') });
 	}
 });
 
