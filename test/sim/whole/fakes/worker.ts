@@ -30,7 +30,6 @@ export type WorkerMode = 'vanilla' | 'check' | 'prove' | 'verify';
 export type DrawProofMs = (process: Clock) => number;
 
 const GB = 1e9;
-const STEPS = 10;
 const WINNING_MS = 2_000;
 const RESTART_MS = 5_000;
 /** The content of each parameter file, by name. */
@@ -55,6 +54,8 @@ export class Hardware {
 	proveMs: number;
 	/** If set, it replaces `proveMs`. */
 	drawProofMs: DrawProofMs | undefined;
+	/** The real worker reports its progress every two seconds. Fewer reports make a simulation cheaper. */
+	reportsPerProof = 10;
 	winningMs = WINNING_MS;
 	freeBytes = 256 * GB;
 	isSpoolFull = false;
@@ -274,14 +275,15 @@ export class TimedSlot implements ProverSlot {
 		const drawnMs = kind === 'window' ? hardware.drawProofMs?.(this.#clock) : undefined;
 		const startMs = this.#clock.now();
 		onPhase({ phase: 'prove', state: 'start' });
-		for (let step = 0; step < STEPS;) {
-			await this.#clock.sleep((kind === 'window' ? (drawnMs ?? hardware.proveMs) : hardware.winningMs) / STEPS, signal);
+		const steps = hardware.reportsPerProof;
+		for (let step = 0; step < steps;) {
+			await this.#clock.sleep((kind === 'window' ? (drawnMs ?? hardware.proveMs) : hardware.winningMs) / steps, signal);
 			const cause = hardware.failureOf('prove');
 			if (cause || hardware.crashes > crashes)
 				throw new PosterError('prover-crashed', 'the worker died during a proof', { cause });
 			if (this.#gpu) await this.#gpu.launch(step === 0);
 			if (hardware.proofs !== 'endless')
-				onPhase({ phase: 'prove', state: 'progress', permille: (1000 * ++step) / STEPS });
+				onPhase({ phase: 'prove', state: 'progress', permille: (1000 * ++step) / steps });
 		}
 		const ms = this.#clock.now() - startMs;
 		onPhase({ phase: 'prove', state: 'end', ms });

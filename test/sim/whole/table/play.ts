@@ -60,6 +60,8 @@ async function prepare(world: World, cell: Cell): Promise<void> {
 	if (cell.fallback === 'fallback-refuses-token') fallback.around = async () => ({ status: 401, body: '' });
 	for (const machine of world.machines) {
 		if (editConfig) machine.editConfig(editConfig);
+		// A change of pace shows only in these reports.
+		if (cell.failure.startsWith('prover-slows')) machine.hardware.reportsPerProof = 100;
 		if (machine.layout.roles.includes('prover')) await rememberProofs(world, machine, true);
 		await machine.start();
 	}
