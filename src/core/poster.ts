@@ -197,6 +197,7 @@ function outputSize({ out }: Runtime): number {
 export function updateDeadlines(state: State, update: (usage: deadlines.Usage) => void): void {
 	update({
 		hasJob: ({ item }) => state.jobs.has(item.id),
+		hasGathered: ({ item }) => (state.jobs.get(item.id)?.phase ?? 'gather') !== 'gather',
 		hasResult: (partition) => proofs.bestResult(state, partition) !== null,
 		hasLiveMessage: (partition) => submission.liveMessageOf(state, partition) !== undefined,
 	});

@@ -45,7 +45,9 @@ export function requestsIn(partitions: DeadlinesContext['partitions']): readonly
 
 /** Makes the table follow the members' lists: adds new requests, updates their times, and removes the ended ones. */
 export function trackRequests(state: DeadlinesContext, usage: Usage): void {
-	const listings = extensionsWith(state, OPEN_REQUESTS_KEY).flatMap((envelope) => listingsOf(state, envelope));
+	const listings = extensionsWith(state, OPEN_REQUESTS_KEY)
+		.flatMap((envelope) => listingsOf(state, envelope))
+		.filter((listing) => !hasLapsed(state, usage, listing));
 	for (const { item, from } of listings) {
 		if (state.partitions.has(item.id)) continue;
 		evictFor(state, usage, [item], from);
@@ -63,13 +65,21 @@ export function trackRequests(state: DeadlinesContext, usage: Usage): void {
 	}
 }
 
-/** A silent member's requests lapse. A short outage does not cancel them, because that would discard running proofs. */
-function listingsOf(state: Uses<'roster' | 'peers'>, envelope: StatementOf<'ext'>['envelope']): readonly Listing[] {
+/**
+ * A silent member's requests lapse, except those that this node has gathered. The member may only be frozen, and its
+ * caller would then have no time for a second proof.
+ */
+function hasLapsed(state: Uses<'peers' | 'partitions'>, usage: Usage, { from, item }: Listing): boolean {
+	const partition = state.partitions.get(item.id);
+	if (from === state.config.self || (partition !== undefined && usage.hasGathered(partition))) return false;
+	const peer = state.peers.get(from);
+	return peer?.record == null || isReached(state, recordExpiresAt(peer));
+}
+
+function listingsOf(state: Uses<'roster'>, envelope: StatementOf<'ext'>['envelope']): readonly Listing[] {
 	const { from, body, incarnation, sequence } = envelope;
 	const member = state.roster.byId.get(from);
 	if (body.key !== OPEN_REQUESTS_KEY || member === undefined) return [];
-	const peer = state.peers.get(from);
-	if (from !== state.config.self && (peer?.record == null || isReached(state, recordExpiresAt(peer)))) return [];
 	const listings =
 		listingsCache.get(body) ??
 		decodeOpenRequests(body).map((request) => ({

@@ -32,6 +32,8 @@ export interface Partition {
 export interface Usage {
 	/** This node is working on the partition. */
 	hasJob(partition: Partition): boolean;
+	/** Its job needs no more sectors. */
+	hasGathered(partition: Partition): boolean;
 	hasResult(partition: Partition): boolean;
 	hasLiveMessage(partition: Partition): boolean;
 }

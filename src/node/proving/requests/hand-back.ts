@@ -92,6 +92,8 @@ export class HandBack {
 	readonly #bestCase: BestCase;
 	#deadlines: readonly Deadline[] = [];
 	#late = new Map<ActorId, Deadline>();
+	#updatedAt = Infinity;
+	#resumedAt = -Infinity;
 
 	constructor(core: Core, slots: Slots) {
 		this.#core = core;
@@ -112,6 +114,12 @@ export class HandBack {
 
 	/** Judges the deadline of each batch, and the current deadline of each miner that has none open. */
 	update(miners: readonly ActorId[], batches: readonly OpenBatch[], now: number): void {
+		// After a freeze of this node, the provers seem to have stalled until their reports have arrived.
+		const reportMs = epochsToMs(this.#core, REPORT_EPOCHS);
+		if (now - this.#updatedAt > reportMs) this.#resumedAt = now;
+		this.#updatedAt = now;
+		if (now - this.#resumedAt < reportMs) return;
+
 		this.#bestCase.update(this.#times(), now);
 		const idle = miners.filter((miner) => !batches.some((batch) => batch.miner === miner));
 		const judged = [

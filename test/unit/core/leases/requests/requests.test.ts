@@ -107,12 +107,15 @@ test('equal requests share one proof, which is cancelled when the last requester
 	assert.equal(bench.state.partitions.size, 0);
 });
 
-test('the requests of a silent member lapse', () => {
+test('the requests of a silent member lapse, except one that is gathered', () => {
 	const bench = chainless();
 	list(bench, 'b', [REQUEST]);
 	deliver(bench, 'disk');
-	assert.equal(of(wait(bench, limits.rankMs - 5000), 'prove-cancel').length, 0);
-	assert.equal(of(wait(bench, 6000), 'prove-cancel').length, 1);
+	list(bench, 'b', [REQUEST, { ...REQUEST, sectorRoot: 'ff'.repeat(32) }]);
+	wait(bench, limits.rankMs - 5000);
+	assert.equal(bench.state.partitions.size, 2);
+	assert.deepEqual(of(wait(bench, 6000), 'prove-cancel'), []);
+	assert.deepEqual([...bench.state.partitions.keys()], [work]);
 });
 
 test('a running request survives a roster change and the first known epoch', () => {

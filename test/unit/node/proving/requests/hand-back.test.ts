@@ -12,7 +12,7 @@ function run(work: string, from: number, to: number, end: 'proved' | 'failed', m
 /** The epoch in which a deadline with the partitions a, b and c is handed back, or 'proved'. */
 function outcomeOf(
 	runs: readonly ReturnType<typeof run>[],
-	{ storageUntil = 0, offeredFrom = 0 } = {},
+	{ storageUntil = 0, offeredFrom = 0, frozen = [] } = {},
 ): number | 'proved' {
 	let epoch = 0;
 	const isProved = (work: string) => runs.some((one) => one.work === work && one.end === 'proved' && one.to <= epoch);
@@ -30,7 +30,7 @@ function outcomeOf(
 	});
 	const core = {
 		longEpochMs: () => EPOCH_MS,
-		members: () => [{ id: 'prover', isUp: true, record: record() }],
+		members: () => [{ id: 'prover', isUp: !frozen.includes(epoch - 1), record: record() }],
 		hasResult: isProved,
 		requestedDeadline: () => ({ proofs: [], closesInMs: null }),
 		requestProgress: (work: string) => (work === 'unreadable' ? 'stalled' : null),
@@ -42,6 +42,7 @@ function outcomeOf(
 	for (; epoch < 80; epoch++) {
 		const waiting = ['a', 'b', 'c'].filter((work) => !isProved(work));
 		if (waiting.length === 0) return 'proved';
+		if (frozen.includes(epoch)) continue;
 		handBack.update([], [{ waiting, awaitsStorage: epoch < storageUntil, startedAt: 0, fail }], epoch * EPOCH_MS);
 		if (hasFailed) break;
 	}
@@ -61,6 +62,12 @@ function failures(work: string, count: number, epochs: number, more = {}) {
 test('a mesh that does nothing keeps the deadline for four minutes', () => {
 	assert.equal(outcomeOf(allFrom(7)), 'proved');
 	assert.equal(outcomeOf(allFrom(9)), 8);
+});
+
+test('after a freeze of its own, the node waits for the reports of the provers', () => {
+	const frozen = Array.from({ length: 10 }, (_, i) => 3 + i);
+	assert.equal(outcomeOf(allFrom(0), { frozen }), 'proved');
+	assert.equal(outcomeOf(allFrom(20), { frozen }), 15);
 });
 
 test('a late crash and two minutes of failures are retried', () => {
