@@ -10,12 +10,14 @@ export type EventListener = (event: ControlEvent, node: ClusterNode) => void;
 export class ClusterNode {
 	readonly name: string;
 	readonly home: Home;
+	/** Multiaddrs with peer id. */
+	addresses: readonly string[] = [];
+	/** Set when the node exited or its event stream failed unexpectedly. */
+	died: string | undefined;
 	#process: OwnedProcess | undefined;
 	#control: ControlClient | undefined;
-	#addresses: readonly string[] = [];
 	readonly #listeners = new Set<EventListener>();
 	#ending = new AbortController();
-	#died: string | undefined;
 
 	constructor(name: string, home: Home) {
 		this.name = name;
@@ -31,24 +33,14 @@ export class ClusterNode {
 		return this.#process?.running === true;
 	}
 
-	/** Set when the node exited or its event stream failed unexpectedly. */
-	get died(): string | undefined {
-		return this.#died;
-	}
-
-	/** Multiaddrs with peer id. */
-	get addresses(): readonly string[] {
-		return this.#addresses;
-	}
-
 	/** Attaches a process that was just started on this home. Resolves when its control API responds. */
 	async runs(process: OwnedProcess): Promise<void> {
 		this.#process = process;
 		this.#ending = new AbortController();
-		const started = JSON.parse(await process.firstLine) as { addresses: readonly string[] };
-		this.#addresses = started.addresses;
+		this.addresses = JSON.parse(await process.firstLine).addresses;
 		this.#control = await connectControl(this.home.paths.root);
-		await this.#listen(this.#control, this.#ending.signal);
+		const { signal } = this.#ending;
+		void this.#deliver(await this.#control.events(signal), signal);
 	}
 
 	/** Subscribes to the node's events. Returns a function that unsubscribes. */
@@ -91,19 +83,15 @@ export class ClusterNode {
 		this.#ending.abort();
 	}
 
-	/** Resolves once the stream is open. */
-	async #listen(control: ControlClient, signal: AbortSignal): Promise<void> {
-		const events = await control.events(signal);
-		void this.#deliver(events).catch(async (error: unknown) => {
+	async #deliver(events: AsyncIterable<ControlEvent>, signal: AbortSignal): Promise<void> {
+		try {
+			for await (const event of events) for (const listener of this.#listeners) listener(event, this);
+		} catch (error) {
 			if (signal.aborted) return;
 			// The stream fails before the exit is reported. Update the reason if an exit follows.
-			this.#died = `event stream failed: ${error instanceof Error ? error.message : String(error)}`;
+			this.died = `event stream failed: ${error instanceof Error ? error.message : String(error)}`;
 			const { code, signal: by } = await this.process.exited;
-			this.#died = `exited (${by ?? `exit code ${code}`})`;
-		});
-	}
-
-	async #deliver(events: AsyncIterable<ControlEvent>): Promise<void> {
-		for await (const event of events) for (const listener of this.#listeners) listener(event, this);
+			this.died = `exited (${by ?? `exit code ${code}`})`;
+		}
 	}
 }

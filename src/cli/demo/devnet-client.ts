@@ -86,13 +86,6 @@ export class DevnetClient {
 		while ((await this.height()) < height) await sleep(limits.demoPollMs, undefined, signal && { signal });
 	}
 
-	/** Counts the disputable proofs from the deadline's last close. */
-	async disputable(miner: ActorId, deadline: DeadlineIndex): Promise<number> {
-		const params = [minerAddress(miner), null];
-		const all = await this.call<readonly { DisputableProofCount: number }[]>('Filecoin.StateMinerDeadlines', params);
-		return all[deadline]?.DisputableProofCount ?? 0;
-	}
-
 	/**
 	 * Disputes every proof. Receipts do not say why a dispute failed, so the outcome comes from the chain's statistics.
 	 * No other dispute may run meanwhile.
@@ -105,9 +98,11 @@ export class DevnetClient {
 		return { made: pushed.length, survived: disputes.survived - before.survived, lost: disputes.lost - before.lost };
 	}
 
-	/** Pushes one dispute per proof to the mpool and returns their CIDs. */
+	/** Pushes one dispute to the mpool for each proof from the deadline's last close, and returns their CIDs. */
 	async pushDisputes(miner: ActorId, deadline: DeadlineIndex): Promise<readonly unknown[]> {
-		const proofs = await this.disputable(miner, deadline);
+		const params = [minerAddress(miner), null];
+		const all = await this.call<readonly { DisputableProofCount: number }[]>('Filecoin.StateMinerDeadlines', params);
+		const proofs = all[deadline]?.DisputableProofCount ?? 0;
 		const pushed: unknown[] = [];
 		for (let postIndex = 0; postIndex < proofs; postIndex++) {
 			const dispute = encodeDisputeWindowedPoSt({ deadline, postIndex });

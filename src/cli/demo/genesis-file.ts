@@ -4,7 +4,6 @@ import type { GenesisMiner } from '../../devnet/genesis.ts';
 import type { Policy } from '../../devnet/policy.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { hex32 } from '../../domain/ids.ts';
-import type { PoStProofType } from '../../domain/proof.ts';
 import { parseEditedJson } from '../../input/json.ts';
 import { readSmallFile } from '../../node/entry/home.ts';
 
@@ -29,11 +28,7 @@ const SectorShape = z.strictObject({
 const MinerShape = z.strictObject({
 	id: z.int(),
 	/** The RegisteredPoStProof for WindowPoSt. */
-	proofType: z
-		.int()
-		.min(10)
-		.max(14)
-		.transform((type) => type as PoStProofType),
+	proofType: z.int().min(10).max(14),
 	partitionSectors: z.int().min(1).exactOptional(),
 	periodOffset: z.int().min(0).exactOptional(),
 	workerKeyType: z.enum(['secp256k1', 'bls']).default('secp256k1'),

@@ -10,7 +10,7 @@ import { CONTROL_MINER, MINER, PARTITIONS } from './plan.ts';
 import { type DemoSummary, median } from './summary.ts';
 import type { Abandoned, Kill } from './victims.ts';
 
-export interface Evidence {
+export interface Evidence extends Pick<DemoSummary, 'holders' | 'stageMs' | 'wallMs'> {
 	readonly stats: StatisticsReport;
 	/** Faulty sectors of the mesh's miner. The chain also accepts a proof that skips sectors. */
 	readonly faults: number;
@@ -22,10 +22,7 @@ export interface Evidence {
 	readonly honest: Disputes;
 	/** Disputes of the tampered proof (control-experiment.ts). */
 	readonly control: Disputes;
-	readonly holders: DemoSummary['holders'];
-	readonly stageMs: DemoSummary['stageMs'];
 	readonly died: readonly string[];
-	readonly wallMs: number;
 }
 
 export function judge(evidence: Evidence): DemoSummary {

@@ -5,6 +5,7 @@
 
 import { join } from 'node:path';
 import { CHAIN_TIMING, PROVING_PERIOD_EPOCHS } from '../../domain/chain-timing.ts';
+import type { ActorId } from '../../domain/ids.ts';
 import { actorId, deadlineIndex } from '../../domain/ids.ts';
 import type { ChainStarted } from './devnet-client.ts';
 import type { GenesisFile } from './genesis-file.ts';
@@ -18,7 +19,7 @@ export const CONTROL_MINER = actorId(1001);
 export const DEADLINE = deadlineIndex(1);
 /** The longest epoch. The demo shortens most of them, see `pace.ts`. */
 export const EPOCH_MS = 10_000;
-const WINDOW_2KIB = 10;
+export const WINDOW_2KIB = 10;
 export const OPEN = PROVING_PERIOD_EPOCHS + DEADLINE * CHAIN_TIMING.challengeWindow;
 export const CLOSE = OPEN + CHAIN_TIMING.challengeWindow;
 export const CHALLENGE = OPEN - CHAIN_TIMING.challengeLookback;
@@ -55,9 +56,14 @@ export function demoGenesis({ storage1, storage2, control }: DemoSectors): Genes
 	return { miners: [miner(MINER, [storage1, storage2]), miner(CONTROL_MINER, [control])] };
 }
 
+export function minerOn({ miners }: ChainStarted, id: ActorId): ChainStarted['miners'][number] {
+	const found = miners.find(({ miner }) => miner === `f0${id}`);
+	if (found === undefined) throw new Error(`the chain has no miner f0${id}`);
+	return found;
+}
+
 export function demoMesh(root: string, chain: ChainStarted, sectors: DemoSectors): MeshPlan {
-	const miner = chain.miners.find((candidate) => candidate.miner === `f0${MINER}`);
-	if (miner === undefined) throw new Error(`the chain has no miner f0${MINER}`);
+	const miner = minerOn(chain, MINER);
 	const storage = (name: string, { dir }: SealedSectors): MemberPlan => ({
 		name,
 		example: 'storage',

@@ -2,6 +2,7 @@
  * Runs the demo: starts a chain and seven nodes, kills a node during a deadline, disputes every proof and summarizes.
  * All processes are stopped even on failure.
  */
+
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { raceSignal } from 'race-signal';
@@ -9,7 +10,6 @@ import { isPosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { createClock } from '../../io/observe/clock.ts';
-import { createLog } from '../../io/observe/log.ts';
 import type { ClaimsReport } from '../../node/entry/reports.ts';
 import { openScratch } from '../process/scratch.ts';
 import { Cluster } from './cluster.ts';
@@ -20,9 +20,9 @@ import { keepRunning } from './keep-running.ts';
 import { listenToKeys } from './keyboard.ts';
 import { Observer } from './observer.ts';
 import { epochsToMine } from './pace.ts';
+import type { DemoSectors } from './plan.ts';
 import {
 	BOOTSTRAP,
-	CHALLENGE,
 	CLOSE,
 	CONTROL_MINER,
 	DASHBOARD_NODE,
@@ -58,7 +58,6 @@ export interface DemoOptions {
 
 /** Epochs after the close until the API shows the deadline's outcome. */
 const SETTLE_EPOCHS = 2;
-const STDERR = 2;
 
 export async function runDemo(options: DemoOptions): Promise<DemoSummary> {
 	const startedMs = performance.now();
@@ -97,7 +96,7 @@ async function runIn(
 		native: prepared.native,
 	});
 	try {
-		const run = new DemoRun(options, prepared, cluster);
+		const run = new DemoRun(options, prepared.sectors, cluster);
 		const summary = await raceSignal(run.play(startedMs), options.signal);
 		return options.keep ? { ...summary, running: await keepRunning(cluster) } : summary;
 	} finally {
@@ -108,7 +107,7 @@ async function runIn(
 
 class DemoRun {
 	readonly #options: DemoOptions;
-	readonly #prepared: Prepared;
+	readonly #sectors: DemoSectors;
 	readonly #cluster: Cluster;
 	readonly #observer = new Observer();
 	readonly #victims: Victims;
@@ -117,9 +116,9 @@ class DemoRun {
 	/** True once the tampered proof is on chain. */
 	#tampered = false;
 
-	constructor(options: DemoOptions, prepared: Prepared, cluster: Cluster) {
+	constructor(options: DemoOptions, sectors: DemoSectors, cluster: Cluster) {
 		this.#options = options;
-		this.#prepared = prepared;
+		this.#sectors = sectors;
 		this.#cluster = cluster;
 		const { victim: first, screen, signal } = options;
 		const note = (text: string): void => screen.note(text);
@@ -169,7 +168,7 @@ class DemoRun {
 	async #startNodes(): Promise<void> {
 		const { screen } = this.#options;
 		const cluster = this.#cluster;
-		const mesh = demoMesh(join(cluster.folder, 'homes'), cluster.chain.started, this.#prepared.sectors);
+		const mesh = demoMesh(join(cluster.folder, 'homes'), cluster.chain.started, this.#sectors);
 		await cluster.createMesh(mesh);
 		for (const node of cluster.nodes.values()) {
 			node.onEvent((event, from) => {
@@ -189,20 +188,9 @@ class DemoRun {
 
 	/** Submits the control miner's tampered proof. */
 	async #tamper(): Promise<Receipt> {
-		const { chain, folder } = this.#cluster;
 		// Wait until the head is inside the open deadline.
-		await chain.until(OPEN + 1, this.#options.signal);
-		const log = createLog({ level: 'error', base: { node: 'demo' }, destination: STDERR });
-		const receipt = await submitTampered({
-			chain,
-			native: this.#prepared.native,
-			miner: CONTROL_MINER,
-			deadline: DEADLINE,
-			challenge: CHALLENGE,
-			sealed: this.#prepared.sectors.control,
-			folder,
-			log,
-		});
+		await this.#cluster.chain.until(OPEN + 1, this.#options.signal);
+		const receipt = await submitTampered(this.#cluster, this.#sectors.control);
 		this.#tampered = true;
 		return receipt;
 	}

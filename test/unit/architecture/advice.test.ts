@@ -30,7 +30,6 @@ const WRAPPED: readonly string[] = [
 	'node/proving/gather/spool-folder.ts spool-io',
 	'cli/demo/cluster-node.ts demo-cluster',
 	'cli/demo/cluster.ts demo-cluster',
-	'cli/demo/control-experiment.ts demo-cluster',
 	'cli/demo/processes.ts demo-process',
 ];
 
