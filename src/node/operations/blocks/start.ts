@@ -5,6 +5,7 @@
  * members, the sources (`historySources`), collect the rows of all others. Every other member copies the rows from
  * them.
  */
+
 import { z } from 'zod';
 import { actorIdOfAddress, minerAddress } from '../../../codec/chain/address.ts';
 import { expected } from '../../../domain/errors.ts';
@@ -13,6 +14,7 @@ import { minerIds } from '../../../domain/roster.ts';
 import { servedMinerIds } from '../../base/config/served-miners.ts';
 import { queryAmount, queryMiner, serve, withQuery } from '../../base/control/routes.ts';
 import { list, u53 } from '../../base/messaging/bounds.ts';
+import { query } from '../../base/messaging/fields.ts';
 import type { Query } from '../../base/messaging/queries.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { historyPauseMs } from '../../base/runtime/pace.ts';
@@ -31,12 +33,8 @@ import { BLOCKS, BlockRow } from './row.ts';
 
 export type Blocks = (filter: BlocksFilter) => BlocksReport;
 
-const changesQuery = <Row>(name: string, row: z.ZodType<Row>): Query<number, Changes<Row>> => ({
-	name,
-	callers: 'members',
-	request: u53,
-	response: z.object({ rows: list(row, limits.historyPage), cursor: u53 }),
-});
+const changesQuery = <Row>(name: string, row: z.ZodType<Row>): Query<number, Changes<Row>> =>
+	query(name, 'members', u53, z.object({ rows: list(row, limits.historyPage), cursor: u53 }));
 const BLOCK_CHANGES = changesQuery('history-blocks', BlockRow);
 const GAP_CHANGES = changesQuery('history-block-gaps', Gap);
 const BlocksQuery = z

@@ -23,7 +23,7 @@ import { hasSender } from '../../../domain/roster.ts';
 import { adviceOf, type Setup } from '../../../domain/setup.ts';
 import { LotusChain, SOCKETS } from '../../../io/chain/lotus-chain.ts';
 import type { Http } from '../../../ports/http.ts';
-import { Semaphore } from '../../../ports/semaphore.ts';
+import { mapAtOnce } from '../../../ports/semaphore.ts';
 import { duration } from '../../../text/format.ts';
 import { configuredEpochMs } from '../../base/config/config.ts';
 import { minerPower, signingPower } from '../../base/config/resolve/powers.ts';
@@ -51,7 +51,6 @@ export class ChainChecks implements AsyncDisposable {
 	readonly #node: ExaminedNode;
 	readonly #served: ReturnType<typeof servedMiners>;
 	readonly #ports: Omit<FullNodePorts, 'verifier'>;
-	readonly #readPermits = new Semaphore(DOCTOR_MINERS);
 	readonly #stack = new AsyncDisposableStack();
 	readonly #reachable: { readonly chain: LotusChain; readonly head: TipSet; readonly access: FullNodeAccess }[] = [];
 	#loan: LoanFile | undefined;
@@ -198,12 +197,7 @@ export class ChainChecks implements AsyncDisposable {
 
 	/** Reads several miners at once, but leaves the full node room for a deadline's reads. */
 	#mapLimited<Item, Result>(items: readonly Item[], read: (item: Item) => Promise<Result>): Promise<Result[]> {
-		return Promise.all(
-			items.map(async (item) => {
-				const release = await this.#readPermits.acquire(new AbortController().signal);
-				return read(item).finally(release);
-			}),
-		);
+		return mapAtOnce(items, DOCTOR_MINERS, read);
 	}
 
 	/** Undefined if the miner could not be read. */

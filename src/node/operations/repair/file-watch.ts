@@ -26,6 +26,7 @@ import { rangesText } from '../../monitoring/observations/sectors/alarms/text.ts
 import { permissionAdvice } from '../../proving/storage/access-advice.ts';
 import { ioErrorAdvice } from '../../proving/storage/path-alarms.ts';
 import type { OwnSectors } from './own-sectors.ts';
+import { heldIn } from './storage-paths.ts';
 import type { Vanished, VanishedSectors } from './vanished-sectors.ts';
 
 /** Without a chain node, this many sectors of a miner that leave one path within this many epochs raise an alarm. */
@@ -216,10 +217,6 @@ export class FileWatch {
 			return { miner, path, sectors: Bitfield.of([sector]), cause, isDenied: isDenied(cause) };
 		});
 	}
-}
-
-function heldIn(pages: Holdings['pages']): Bitfield {
-	return Bitfield.concat([...pages].sort(([a], [b]) => a - b).map(([, sectors]) => sectors));
 }
 
 function problemOf(node: string, path: string | null, losses: readonly Loss[]): Problem {

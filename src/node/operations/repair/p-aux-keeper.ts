@@ -11,9 +11,10 @@ import { type ActorId, sectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { PAuxFiles } from '../../../io/native/storage/repair.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import { mapAtOnce } from '../../../ports/semaphore.ts';
 import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
 import { P_AUX_BYTES, type PAuxStore } from './p-aux-store.ts';
-import { forEachPath, outageOf, pathsOf } from './storage-paths.ts';
+import { outageOf, pathsOf } from './storage-paths.ts';
 
 /** `p_aux` files per round. A new sector waits for at most one round, however many old ones lack a copy. */
 export const P_AUX_BATCH_SECTORS = 2 * 1024;
@@ -68,7 +69,7 @@ export class PAuxKeeper {
 		const byPath = Map.groupBy(sectors, (sector) => paths[source.folderOf(miner, sectorNumber(sector)) ?? -1]);
 		const copies = new Map<number, Uint8Array>();
 		const toRead = working.filter((path) => byPath.has(path));
-		await forEachPath(toRead, async (path) => {
+		await mapAtOnce(toRead, limits.repairPathsAtOnce, async (path) => {
 			// Lotus may keep a cache on another path than its replica.
 			const storage = [path, ...working.filter((other) => other !== path)];
 			const { files, hung } = await read(miner, storage, byPath.get(path) ?? []);

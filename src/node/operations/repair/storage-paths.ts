@@ -1,5 +1,5 @@
 /** The local storage paths that are worth reading. */
-import { limits } from '../../../domain/limits.ts';
+import { Bitfield } from '../../../domain/bitfield.ts';
 import type { Holdings } from '../../../ports/vanilla.ts';
 
 /** In the order of `folderOf`. A scan also reports the paths that came from Lotus or Damocles. */
@@ -12,11 +12,6 @@ export function outageOf({ problems }: Holdings, path: string): string | undefin
 	return problems.find((problem) => problem.path === path && problem.kind !== 'slow')?.reason;
 }
 
-/** Runs `read` for a few paths at a time. */
-export async function forEachPath<Path>(paths: Iterable<Path>, read: (path: Path) => Promise<void>): Promise<void> {
-	const left = [...paths].values();
-	const lane = async (): Promise<void> => {
-		for (const path of left) await read(path);
-	};
-	await Promise.all(Array.from({ length: limits.repairPathsAtOnce }, lane));
+export function heldIn(pages: Holdings['pages']): Bitfield {
+	return Bitfield.concat([...pages].sort(([a], [b]) => a - b).map(([, sectors]) => sectors));
 }

@@ -5,6 +5,8 @@
  *
  * A full node's `label` is its URL without secrets.
  */
+
+import { z } from 'zod';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -16,6 +18,7 @@ import { mapAtOnce } from '../../../ports/semaphore.ts';
 import { tokenPower } from '../../base/config/resolve/powers.ts';
 import { walletsOf } from '../../base/config/served-miners.ts';
 import { searchesForTokens } from '../../base/home/home.ts';
+import { list, shownText, text, u53 } from '../../base/messaging/bounds.ts';
 import type { FullNodeAccess } from '../../proving/chain/loan-file.ts';
 import { endpointOptions } from '../../proving/chain/open-full-node.ts';
 import { IN_FULL_NODE } from '../../proving/chain/wallets.ts';
@@ -41,16 +44,17 @@ export interface LendRequest {
 	readonly tokens: readonly { readonly label: string; readonly token: string }[];
 }
 
-export interface Choice {
-	readonly miner: number;
+export const Choice = z.object({
+	miner: u53,
 	/** Null if no key is usable. */
-	readonly sender: string | null;
-	readonly reason: string;
+	sender: text.nullable(),
+	reason: shownText,
 	/** What the lender's token permits, and for how long. */
-	readonly power?: string | undefined;
+	power: shownText.optional(),
 	/** The full nodes that sign, in order of preference. */
-	readonly fullNodes?: readonly string[] | undefined;
-}
+	fullNodes: list(text, limits.queryItems).optional(),
+});
+export type Choice = Readonly<z.infer<typeof Choice>>;
 
 /** A full node that answers, with a token that can sign. */
 interface SigningNode extends Lender {

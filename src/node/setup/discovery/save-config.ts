@@ -64,8 +64,7 @@ class TokenFiles {
 	}
 
 	#nameOf(kind: TokenKind, server: string): string {
-		const servers = (this.#servers.get(kind) ?? new Set<string>()).add(server);
-		this.#servers.set(kind, servers);
+		const servers = this.#servers.getOrInsert(kind, new Set()).add(server);
 		const index = [...servers].indexOf(server);
 		return index === 0 ? kind : `${kind}-${index + 1}`;
 	}

@@ -80,8 +80,7 @@ class TokenWeakener {
 			const advice = `${weakTokenSource('venus', use.needed)} Otherwise run the node as Venus's user: repeat the command as that user, with --token-file ~/.venus/token.`;
 			throw new PosterError('chain-permission', message, { advice });
 		}
-		if (!this.#tokens.has(href)) this.#tokens.set(href, this.#weakest(href, found, use));
-		const token = await this.#tokens.get(href);
+		const token = await this.#tokens.getOrInsertComputed(href, () => this.#weakest(href, found, use));
 		// The operator can replace the token in their own file later, and reload.
 		if (token === found && canFollowFile) return entry;
 		return { url: token === undefined ? href : `${token}:${href}`, ...rest };
