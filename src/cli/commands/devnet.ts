@@ -55,24 +55,18 @@ async function run(options: DevnetCommandOptions, signal: AbortSignal): Promise<
 	const testParameters = resolve(options.testParameters ?? (await prepareParameters(native, showProgress, signal)));
 	const genesis = given ?? (await defaultGenesis(native, dir, options, signal));
 	const log = createLog({ level: options.logLevel, base: { node: 'devnet' }, destination: STDERR });
-	const { network: networkName, epochMs, startEpoch, seed, host, port, fullNodes, paused = false } = options;
 	const scratch = await openScratch('poster-devnet-');
 	try {
 		await runDevnet(
 			{
+				...options,
 				...genesis,
-				networkName,
-				epochMs,
-				startEpoch,
-				seed,
-				host,
-				port,
-				fullNodes,
+				networkName: options.network,
 				testParameters,
 				nativeBinary: native,
 				dataDir: dir,
 				scratch: join(scratch.path, 'worker'),
-				running: !paused,
+				running: !options.paused,
 			},
 			{ clock: createClock(), log },
 			(running) => announce(running, { ...options, dir, testParameters }),

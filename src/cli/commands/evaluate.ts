@@ -150,7 +150,7 @@ async function createWatchingHome(root: string, roster: Roster): Promise<Home> {
 
 /** After an interrupt, returns the answers so far. */
 async function runSteps(home: Home, setup: Setup, signal: AbortSignal): Promise<Evaluation['steps']> {
-	const line = openLine(process.stderr);
+	using line = openLine(process.stderr);
 	line.note(`Evaluating this setup. Press Ctrl-C to stop.\n${renderChoices(setup.chosen, setup.notes)}`);
 	// If memory runs out, the kernel kills this process and its workers before the miner's programs.
 	await writeFile('/proc/self/oom_score_adj', '1000').catch(() => undefined);
@@ -182,8 +182,6 @@ async function runSteps(home: Home, setup: Setup, signal: AbortSignal): Promise<
 			if (done.length === setup.roster.miners.length || done[0]?.miner === null) continue;
 			add({ step, miner: null, status: 'not-run', text: 'interrupted', advice: 'Run the command again.' });
 		}
-	} finally {
-		line.done();
 	}
 	return STEPS.flatMap((name) => steps.filter(({ step }) => step === name));
 }

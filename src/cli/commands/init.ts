@@ -4,8 +4,10 @@
  * For a first node, it surveys the machine, drafts a config from the findings (node/setup/discovery/), creates the keys
  * and signs the first roster. With --join, join.ts does the work.
  */
+
 import { randomBytes } from 'node:crypto';
 import { minerAddress } from '../../codec/chain/address.ts';
+import { MESH_KEY_BYTES } from '../../codec/mesh/mesh-key.ts';
 import type { ProgramKind } from '../../domain/program-kinds.ts';
 import {
 	hasSender,
@@ -52,7 +54,6 @@ export interface InitOptions extends NewHomeOptions {
 	readonly json?: boolean;
 }
 
-const MESH_KEY_BYTES = 32;
 const JOIN_INSTEAD =
 	'init creates a new mesh. To join one, skip init and run the `start --bootstrap` line that its first node prints.';
 

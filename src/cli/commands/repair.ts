@@ -27,32 +27,13 @@ export interface RepairOptions extends CommonOptions, RepairFlags {
 }
 
 export async function repair(numbers: readonly number[], options: RepairOptions): Promise<void> {
+	const node = await connectControl(options.home);
 	const line = repairLine(options);
-	const report = await run(await connectControl(options.home), numbers, options, line).finally(() => line.done());
-	printResult(options.json, report, () => renderRepair(report));
-	// Without numbers, a path that was not searched may hide bad sectors.
-	if (report.failed > 0 || (numbers.length === 0 && report.unsearched.length > 0)) process.exitCode = EXIT.failed;
-}
-
-async function run(
-	node: ControlClient,
-	numbers: readonly number[],
-	options: RepairOptions,
-	line: ProgressLine,
-): Promise<RepairReport> {
-	const { miner } = options;
-	const onlyBad = numbers.length === 0;
-	if (onlyBad) line.show('search', 'Looking for bad sectors on this node', 0);
-	const suspects = onlyBad
-		? await node.post('/sectors/repair/suspects', { miner }, REPAIR_PLAN_MS)
-		: { sectors: [...new Set(numbers)], unsearched: [] };
-	const plan = await readPlan(node, { miner, onlyBad }, suspects.sectors, line);
-	const fullPlan = { ...plan, unsearched: [...plan.unsearched, ...suspects.unsearched] };
-	line.done();
-	const repairedByOwners = isSeparated() ? await askRoot('repairSectors', options, fullPlan) : undefined;
-	const { rows, unsearched } = repairedByOwners ?? (await repairAll(fullPlan, options));
+	const plan = await readPlan(node, options.miner, numbers, line).finally(() => line.done());
+	const repairedByOwners = isSeparated() ? await askRoot('repairSectors', options, plan) : undefined;
+	const { rows, unsearched } = repairedByOwners ?? (await repairAll(plan, options));
 	const count = (status: RepairRow['status']): number => rows.filter((row) => row.status === status).length;
-	return {
+	const report: RepairReport = {
 		miner: plan.miner,
 		node: plan.node,
 		out: options.out ?? null,
@@ -62,17 +43,25 @@ async function run(
 		sectors: rows,
 		unsearched,
 	};
+	printResult(options.json, report, () => renderRepair(report));
+	// Without numbers, a path that was not searched may hide bad sectors.
+	if (report.failed > 0 || (numbers.length === 0 && report.unsearched.length > 0)) process.exitCode = EXIT.failed;
 }
 
 /** Plans all sectors first, so that a restart of the node does not end a long repair. */
 async function readPlan(
 	node: ControlClient,
-	request: { readonly miner: number | undefined; readonly onlyBad: boolean },
-	sectors: readonly number[],
+	miner: ActorId | undefined,
+	numbers: readonly number[],
 	line: ProgressLine,
 ): Promise<RepairPlan> {
+	const onlyBad = numbers.length === 0;
+	if (onlyBad) line.show('search', 'Looking for bad sectors on this node', 0);
+	const { sectors, unsearched } = onlyBad
+		? await node.post('/sectors/repair/suspects', { miner }, REPAIR_PLAN_MS)
+		: { sectors: [...new Set(numbers)], unsearched: [] };
 	const planBatch = (from: number): Promise<RepairPlan> => {
-		const body = { ...request, sectors: sectors.slice(from, from + limits.repairPlanSectors) };
+		const body = { miner, onlyBad, sectors: sectors.slice(from, from + limits.repairPlanSectors) };
 		return node.post('/sectors/repair/plan', body, REPAIR_PLAN_MS);
 	};
 	const plan = await planBatch(0);
@@ -81,5 +70,5 @@ async function readPlan(
 		line.show('check', `Checking: ${from} of ${countOf(sectors.length, 'sector')}`, from / sectors.length);
 		planned.push(...(await planBatch(from)).sectors);
 	}
-	return { ...plan, sectors: planned };
+	return { ...plan, sectors: planned, unsearched: [...plan.unsearched, ...unsearched] };
 }

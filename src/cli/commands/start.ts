@@ -264,7 +264,7 @@ async function fetchMissingParameters(options: StartOptions): Promise<void> {
 	const missing = config.proofs.fetchOnStart && verifies(config) ? missingParameters(config) : [];
 	if (missing.length === 0) return;
 	const { fetchOnStart } = await import('../../node/entry/start.ts');
-	const line = openLine(process.stderr);
+	using line = openLine(process.stderr);
 	line.note(`Looking for ${missing.map(fileTitle).join(', ')}.`);
 	await notify('Fetching parameters. The log shows the progress.');
 	try {
@@ -275,8 +275,6 @@ async function fetchMissingParameters(options: StartOptions): Promise<void> {
 		const canStart = impliesWinning(config) && missingParameters({ ...config, winning: undefined }).length === 0;
 		if (!canStart || !isPosterError(error)) throw error;
 		line.note(`Starting without the WinningPoSt parameters: ${error.message}`);
-	} finally {
-		line.done();
 	}
 }
 

@@ -5,15 +5,15 @@
  * The node is probably broken, so a part that cannot be read holds its error, and the others are still written. The
  * file leaves the machine, so every secret that we can find is removed from it.
  */
+
 import { execFile } from 'node:child_process';
-import { cp, readdir, readFile } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { arch, cpus, freemem, loadavg, release, type } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { parseJson } from '../../codec/json-read.ts';
 import { expected } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import { openStore } from '../../io/level/store.ts';
 import { ENGINE_PREFIX, ProofTimes, thisMachine } from '../../node/entry/bench.ts';
 import { listSettings, loadWithOrigins, Redaction } from '../../node/entry/config.ts';
 import { type HomePaths, homePaths, openHome, programVersion, readSmallFile } from '../../node/entry/home.ts';
@@ -21,7 +21,7 @@ import { findRecordings, openReplay } from '../../node/entry/replay.ts';
 import type { Log } from '../../ports/log.ts';
 import { type ControlClient, findControl, noAnswerOf } from '../client/control-client.ts';
 import { readSettings } from '../commands/config.ts';
-import { openScratch } from '../process/scratch.ts';
+import { openStoreCopy } from '../home/store-copy.ts';
 import { renderReplayed } from '../render/replay.ts';
 import type { Target } from './examine.ts';
 
@@ -111,13 +111,10 @@ async function askNode(control: ControlClient): Promise<object> {
 	return { ...status, engines, meshAlarms, members, history };
 }
 
-/** Opening a store writes to it and would lock out a starting node, so this reads a copy. */
 async function readStore(paths: HomePaths, log: Log): Promise<object> {
 	const { identity } = await openHome(paths.root);
 	await using stack = new AsyncDisposableStack();
-	const { path } = stack.adopt(await openScratch('poster-doctor-'), (folder) => folder.remove());
-	await cp(paths.store, join(path, 'store'), { recursive: true });
-	const store = stack.adopt(await openStore(join(path, 'store'), identity.id), (opened) => opened.close());
+	const store = await openStoreCopy(paths, identity.id, 'poster-doctor-', stack);
 	const engines = await Array.fromAsync(store.entries(ENGINE_PREFIX), ([key, value]) => ({
 		key,
 		trials: parseJson(Buffer.from(value).toString()),

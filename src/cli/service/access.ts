@@ -74,12 +74,9 @@ export async function accessProblems(node: ServedNode, { mounted }: FileView): P
 	const { config, home, owner } = node;
 	const shownFolderOf = (path: string): string | undefined => mounted.find((folder) => isWithin(path, folder));
 	// Each test starts a process, and many paths have the same parents.
-	const cache = new Map<string, boolean>();
-	const denies = async (test: '-r' | '-x', path: string): Promise<boolean> => {
-		const answer = cache.get(test + path) ?? (await isDenied(owner, test, path, shownFolderOf(path)));
-		cache.set(test + path, answer);
-		return answer;
-	};
+	const cache = new Map<string, Promise<boolean>>();
+	const denies = (test: '-r' | '-x', path: string): Promise<boolean> =>
+		cache.getOrInsertComputed(test + path, () => isDenied(owner, test, path, shownFolderOf(path)));
 	const credentials = credentialFiles(config);
 	const files = [...settingFiles(node), ...credentials];
 	const paths = [...new Set([...files, ...dataFolders(config)])];

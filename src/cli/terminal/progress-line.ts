@@ -14,8 +14,10 @@ export interface ProgressLine {
 	done(): void;
 }
 
-export function openLine(output: NodeJS.WriteStream): ProgressLine {
-	return output.isTTY ? terminalLine(output) : plainLine(output);
+/** Disposing of the line clears it, as `done` does. */
+export function openLine(output: NodeJS.WriteStream): ProgressLine & Disposable {
+	const line = output.isTTY ? terminalLine(output) : plainLine(output);
+	return { ...line, [Symbol.dispose]: () => line.done() };
 }
 
 /** Returns a function that redraws a text. Only a terminal needs the library, which loads slowly. */

@@ -40,10 +40,6 @@ export async function withProgress<T>(
 ): Promise<T> {
 	const stop = new AbortController();
 	onEnd(() => stop.abort(new PosterError('params-stopped', 'stopped', { advice: 'Run the command again to resume.' })));
-	const line = openLine(process.stderr);
-	try {
-		return await run({ ...what, onStep: watchTransfer(line), signal: stop.signal });
-	} finally {
-		line.done();
-	}
+	using line = openLine(process.stderr);
+	return await run({ ...what, onStep: watchTransfer(line), signal: stop.signal });
 }
