@@ -25,7 +25,6 @@ import { allOf, type Check, failedBy } from './checks.ts';
 import { isSubmitting, type Situation } from './situation.ts';
 
 export interface AttachedSoftware {
-	readonly name: string;
 	readonly program: Program;
 	readonly setup: ProgramSetup;
 	/** Without the mesh, a running lotus-miner may have its own prover or other workers. Curio and Damocles have neither. */
@@ -67,10 +66,10 @@ export function callersFor(path: Path, kind: ProofKind): readonly AttachedSoftwa
 	const { situation, miner } = path;
 	const offered = offersFor(situation.members, situation.setupOf, miner).filter((offer) => offer[kind]);
 	const bySoftware = Map.groupBy(offered, ({ caller, name }) => (PROGRAMS[caller].callsOneAddress ? caller : name));
-	return [...bySoftware].map(([name, group]) => describeAttached(path, kind, name, group));
+	return [...bySoftware.values()].map((group) => describeAttached(path, kind, group));
 }
 
-function describeAttached(path: Path, kind: ProofKind, name: string, offers: readonly Offer[]): AttachedSoftware {
+function describeAttached(path: Path, kind: ProofKind, offers: readonly Offer[]): AttachedSoftware {
 	const programKind = offers[0]?.caller as ProgramKind;
 	const program = PROGRAMS[programKind];
 	const setup = path.situation.setupOf(programKind, path.miner);
@@ -85,7 +84,6 @@ function describeAttached(path: Path, kind: ProofKind, name: string, offers: rea
 		({ check }) => check.state === 'failed' && check.incidents.some(({ graceEpochs }) => graceEpochs),
 	);
 	return {
-		name,
 		program,
 		setup,
 		provesItself: program.choosesWorker && !isSilent && !lacksFallback(setup, kind),

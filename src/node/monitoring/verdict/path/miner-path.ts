@@ -56,7 +56,10 @@ export class MinerPath {
 
 	// The caches. Each is filled on first use.
 	readonly #roleChecks = memoize((role: Role) => memoize((member: Member) => this.#checkRole(member, role)));
-	readonly #members = memoize((role: Role) => this.situation.members.filter((one) => this.#hasRole(one, role)));
+	/** The members that have the role, whether they run or not. */
+	readonly members = memoize((role: Role): readonly Member[] =>
+		this.situation.members.filter((one) => serves(one, role, this.miner) && (role !== 'prover' || one.slots > 0)),
+	);
 	/** The members that serve the miner's sectors. */
 	#holders: readonly Member[] | undefined;
 	#attached: readonly AttachedSoftware[] | undefined;
@@ -74,15 +77,6 @@ export class MinerPath {
 		const stalls = this.#linkFaults.filter(({ error }) => error === 'stream-timeout');
 		this.#stalledWallMs = Math.max(...stalls.map(({ sinceWallMs }) => sinceWallMs));
 		this.#roleFaults = this.incidents.filter((incident) => stoppedRoles(incident)?.length);
-	}
-
-	/** The members that have the role, whether they run or not. */
-	members(role: Role): readonly Member[] {
-		return this.#members(role);
-	}
-
-	#hasRole(member: Member, role: Role): boolean {
-		return serves(member, role, this.miner) && (role !== 'prover' || member.slots > 0);
 	}
 
 	/** The incidents that break a component of this kind. */

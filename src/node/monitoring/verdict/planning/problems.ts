@@ -11,16 +11,7 @@ import { countOf } from '../../../../text/format.ts';
 import type { Reading } from './reading.ts';
 
 /** `no-prover`: no working slot accepts the partitions and reaches their sectors, or none has been timed. */
-export type Problem =
-	| 'too-slow'
-	| 'slow-storage'
-	| 'no-prover'
-	| 'no-chain'
-	| 'no-submitter'
-	| 'no-adapter'
-	| 'no-software'
-	| 'no-full-node'
-	| 'sectors-lost';
+export type Problem = keyof typeof PROBLEMS;
 
 export interface Misfit {
 	readonly problems: readonly Problem[];
@@ -31,7 +22,7 @@ export interface Misfit {
 
 /** `role` is the one whose members can solve the problem. It is null for the miner software's side. */
 // biome-ignore format: one row per problem
-export const PROBLEMS: Readonly<Record<Problem, { readonly role: Role | null; readonly text: string; readonly fix: string }>> = {
+export const PROBLEMS = {
 	'too-slow': { role: 'prover', text: 'too slow', fix: 'Add proving slots or faster provers.' },
 	'slow-storage': { role: 'storage', text: 'slow storage', fix: 'Reduce the load on that path, run a storage node on its file server, or spread its sectors over more disks.' },
 	'no-prover': { role: 'prover', text: 'no prover', fix: 'Restore or add a prover. A new one counts once it has timed a proof.' },
@@ -41,7 +32,7 @@ export const PROBLEMS: Readonly<Record<Problem, { readonly role: Role | null; re
 	'no-software': { role: null, text: 'miner software not proving', fix: 'In standby mode, the mesh sends the proofs while your miner software is down.' },
 	'no-full-node': { role: null, text: 'no full node for the miner software', fix: 'Give your miner software a second full node.' },
 	'sectors-lost': { role: 'storage', text: 'sectors unavailable', fix: 'Restore the sectors, or let another storage node serve them too.' },
-};
+} as const satisfies Record<string, { role: Role | null; text: string; fix: string }>;
 
 export function whyNot({ problems, lostSectors, slowStorage }: Misfit): string {
 	const textOf = (problem: Problem): string => {

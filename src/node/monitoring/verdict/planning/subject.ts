@@ -11,11 +11,13 @@
  *     { fullNode: 'all' }        every full node of the mesh and of the miner software
  */
 
+import { z } from 'zod';
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import { PosterError } from '../../../../domain/errors.ts';
 import { type ActorId, actorId } from '../../../../domain/ids.ts';
 import { isLoopback } from '../../../../miner-protocols/listen.ts';
 import { listText } from '../../../../text/lists.ts';
+import { queryFlag, queryMiner } from '../../../base/control/routes.ts';
 import { splitAddress } from '../../observations/members/machines.ts';
 import type { Member } from '../../observations/members/members.ts';
 import type { MinerSummary } from '../../observations/sectors/api.ts';
@@ -37,17 +39,18 @@ import {
 import { PlannedPath } from './planned-path.ts';
 
 /** Exactly one of `node`, `software` and `fullNode` is set. The last two are `all`, `HOST` or `HOST:PORT`. */
-export interface TargetRequest {
-	readonly node?: string | undefined;
+export const TargetRequest = z.strictObject({
+	node: z.string().optional(),
 	/** The member's node stops, and its machine may keep running. */
-	readonly onlyNode?: boolean | undefined;
+	onlyNode: queryFlag.optional(),
 	/** The member's node stops, and the caller knows that the miner software goes on reading its disks without it. */
-	readonly restart?: boolean | undefined;
-	readonly software?: string | undefined;
-	readonly fullNode?: string | undefined;
+	restart: queryFlag.optional(),
+	software: z.string().optional(),
+	fullNode: z.string().optional(),
 	/** Limits `software: all` to the program of this miner. A full node often serves other miners too. */
-	readonly miner?: string | undefined;
-}
+	miner: queryMiner.optional(),
+});
+export type TargetRequest = z.infer<typeof TargetRequest>;
 
 export interface Target {
 	readonly part: 'machine' | 'node' | 'software' | 'full-node';

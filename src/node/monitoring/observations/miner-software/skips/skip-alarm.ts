@@ -10,11 +10,13 @@
  * Example: in shadow mode, Curio skips 12 sectors of /disk1. The alarm names /disk1 and its machine, and puts the
  * other sectors at risk. `poster-node mode f01000 standby` turns it into a warning.
  */
+
 import { minerAddress } from '../../../../../codec/chain/address.ts';
 import type { Alarm } from '../../../../../domain/alarms.ts';
 import { LAST_RESORT } from '../../../../../text/fix.ts';
 import { countOf } from '../../../../../text/format.ts';
 import { listText } from '../../../../../text/lists.ts';
+import { nextProof } from '../../sectors/alarms/sector-alarms.ts';
 import type { MinerSummary, PathSummary } from '../../sectors/api.ts';
 import { dueSectors } from '../../sectors/chain/due-sectors.ts';
 import type { SoftwareMachine } from '../probes/machines.ts';
@@ -58,7 +60,7 @@ export function skipAlarm(situation: SkipSituation): Alarm<'sectors-at-risk'> {
 			sectors: 'all',
 			count: sectorsAtRisk,
 			...(place?.path && { node: place.node, path: place.path }),
-			...nextDeadline(summary),
+			...nextProof(summary, () => true),
 			// Alarms with the same `outage` share a notification. The miner of the oldest skip serves as that number, so
 			// that the miners of one program page once.
 			outage: (skips.at(-1) as MinerSkip).miner,
@@ -93,13 +95,4 @@ function adviceOf({ program, standby }: SkipSituation, { sector }: MinerSkip): s
 			? `This alarm ends when ${program} lands a proof of that store without a skip, which can take a day. ${LAST_RESORT} only if you are sure of the repair, end this alarm with \`poster-node sectors forget\`. The mesh then trusts ${program} again.`
 			: 'The mesh cannot see the repair while it sends first. So end this alarm with `poster-node sectors forget` once you are sure of it. Standby then returns to its usual timing with the next challenge.';
 	return `Look for sector ${sector} in the log of ${program}, and repair the cause. ${ending}`;
-}
-
-/** The first deadline that needs a proof. If the open one is proven, it is next needed a proving period later. */
-function nextDeadline({ deadlines, epoch, provingPeriod }: MinerSummary): { deadline: number; epochsLeft: number } {
-	const all = deadlines.map(({ index, close, provenPartitions, duePartitions }) => ({
-		deadline: index,
-		epochsLeft: close - epoch + (provenPartitions < duePartitions ? 0 : provingPeriod),
-	}));
-	return all.reduce((a, b) => (b.epochsLeft < a.epochsLeft ? b : a));
 }

@@ -61,11 +61,8 @@ export function isCertain({ copies }: MinerSectors, { place, first, viewed }: Ri
 export function riskAlarm(situation: MinerSectors, risk: Shared<Risk>): Alarm<'sectors-at-risk'> {
 	const { place, count, first, deadlines, shared } = risk;
 	const { summary } = situation;
-	const { miner, provingPeriod, sectorSize } = summary;
-	// If the open deadline is already proven, its sectors are next needed a proving period later.
-	const nextClose = ({ close, provenPartitions, duePartitions }: DeadlineSummary): number =>
-		close + (provenPartitions < duePartitions ? 0 : provingPeriod);
-	const { deadline, epochsLeft } = soonest(summary, ({ index }) => deadlines.has(index), nextClose);
+	const { miner, sectorSize } = summary;
+	const { deadline, epochsLeft } = nextProof(summary, ({ index }) => deadlines.has(index));
 	const firstSector = Math.min(...first);
 	const { cause, ...where } = explainSector(situation, firstSector);
 	const sectors = rangesText(first, count);
@@ -210,6 +207,13 @@ function lostIn({ noHolder, atRisk, arriving = 0 }: Coverage): number {
 
 function hasFaultAmong({ deadlines }: MinerState, index: number, sectors: Bitfield): boolean {
 	return deadlines[index]?.partitions.some(({ faulty }) => faulty.intersect(sectors).size > 0) === true;
+}
+
+/** The first affected deadline that needs a proof. If the open one is proven, it is next needed a proving period later. */
+export function nextProof(summary: MinerSummary, isAffected: (deadline: DeadlineSummary) => boolean): TimeLeft {
+	const nextClose = ({ close, provenPartitions, duePartitions }: DeadlineSummary): number =>
+		close + (provenPartitions < duePartitions ? 0 : summary.provingPeriod);
+	return soonest(summary, isAffected, nextClose);
 }
 
 /** Sectors that are declared recovered wait for their next proof, so their time runs until its close. */

@@ -62,10 +62,6 @@ function totals<Key extends string, Row>(
 	rows: readonly Row[],
 	read: (row: Row, key: Key) => number,
 ): Record<Key, number> {
-	const sums = {} as Record<Key, number>;
-	for (const key of keys) {
-		sums[key] = 0;
-		for (const row of rows) sums[key] += read(row, key);
-	}
-	return sums;
+	const sums = keys.map((key) => [key, rows.reduce((sum, row) => sum + read(row, key), 0)]);
+	return Object.fromEntries(sums) as Record<Key, number>;
 }
