@@ -88,10 +88,8 @@ const countedRuns = new WeakMap<PartitionState, number>();
 
 function runsOf(partition: PartitionState): number {
 	const { all, live, faulty, recovering } = partition;
-	const runs =
-		countedRuns.get(partition) ?? all.runCount + all.subtract(live).runCount + faulty.runCount + recovering.runCount;
-	countedRuns.set(partition, runs);
-	return runs;
+	const count = (): number => all.runCount + all.subtract(live).runCount + faulty.runCount + recovering.runCount;
+	return countedRuns.getOrInsertComputed(partition, count);
 }
 
 function countDays(sectors: readonly Expiring[]): number {

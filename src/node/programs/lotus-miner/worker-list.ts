@@ -49,8 +49,8 @@ export async function findWorkers(
 		// A sector leaves such a store when it is finalized. A read-only store has neither flag.
 		const isOnlyForSealing = CanSeal && !CanStore;
 		for (const address of (URLs ?? []).flatMap(addressOf)) {
-			const served = storesByAddress.get(address) ?? [];
-			storesByAddress.set(address, isOnlyForSealing ? served : [...served, id]);
+			const served = storesByAddress.getOrInsert(address, []);
+			if (!isOnlyForSealing) served.push(id);
 		}
 	}
 	const describe = async (address: string): Promise<Worker> => ({

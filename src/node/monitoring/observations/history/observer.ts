@@ -114,9 +114,7 @@ export class OutcomeObserver {
 	}
 
 	#notesOf(partition: PartitionView): Notes {
-		const notes = this.#notes.get(partition) ?? {};
-		this.#notes.set(partition, notes);
-		return notes;
+		return this.#notes.getOrInsert(partition, {});
 	}
 
 	#rowOf(partition: PartitionView): HistoryRow | null {

@@ -34,8 +34,7 @@ export class Machines {
 	constructor(members: readonly Described[]) {
 		this.#byName = new Map(members.map((member) => [member.name, member]));
 		for (const { name, profile } of members) {
-			for (const address of profile?.machine?.addresses ?? [])
-				this.#byAddress.set(address, [...(this.#byAddress.get(address) ?? []), name]);
+			for (const address of profile?.machine?.addresses ?? []) this.#byAddress.getOrInsert(address, []).push(name);
 		}
 	}
 

@@ -97,15 +97,12 @@ export class MeshTime {
 		// A miner that the mesh only watches takes no slot from the others. Its own proofs matter only for a rescue, and
 		// then the other watched miners may need one too.
 		const isRescue = !this.#pathOf(window.miner).usesSlots();
-		const key = [from, waiting, isRescue].join();
-		let starts = this.#startsByStretch.get(key);
-		if (starts === undefined) {
+		const starts = this.#startsByStretch.getOrInsertComputed([from, waiting, isRescue].join(), () => {
 			const nearby = closingBetween(this.#windows, from, from + 2 * STRETCH_EPOCHS).filter(
 				({ miner }) => isRescue || this.#pathOf(miner).usesSlots(),
 			);
-			starts = this.#placeBackwards(nearby, waiting);
-			this.#startsByStretch.set(key, starts);
-		}
+			return this.#placeBackwards(nearby, waiting);
+		});
 		return starts.get(window) ?? Infinity;
 	}
 

@@ -67,19 +67,17 @@ function neededWorkers(list: WorkerList | undefined, sectors: Sectors): Worker[]
 }
 
 /** Every verdict needs these counts, and a miner can have thousands of paths. So each list of paths is counted once. */
-const SECTOR_COUNTS = new WeakMap<object, ReadonlyMap<string, number>>();
+const SECTOR_COUNTS = new WeakMap<MinerSummary['paths'], ReadonlyMap<string, number>>();
 
 /** By `storeKey`. Several storage nodes may list the same store. */
 export function sectorsByStore(summary: Sectors): ReadonlyMap<string, number> {
-	const paths = summary?.paths ?? [];
-	const known = SECTOR_COUNTS.get(paths);
-	if (known !== undefined) return known;
-	const sectorCounts = new Map<string, number>();
-	SECTOR_COUNTS.set(paths, sectorCounts);
-	for (const { id, sectors } of paths) {
-		if (id !== null) sectorCounts.set(storeKey(id), Math.max(sectors, sectorCounts.get(storeKey(id)) ?? 0));
-	}
-	return sectorCounts;
+	return SECTOR_COUNTS.getOrInsertComputed(summary?.paths ?? [], (paths) => {
+		const sectorCounts = new Map<string, number>();
+		for (const { id, sectors } of paths) {
+			if (id !== null) sectorCounts.set(storeKey(id), Math.max(sectors, sectorCounts.get(storeKey(id)) ?? 0));
+		}
+		return sectorCounts;
+	});
 }
 
 /** The workers that this node probes for one of its written records. */

@@ -165,8 +165,7 @@ export class Copies {
 		const paths = new Map<number, PathCopy | undefined>();
 		// A run says that the sectors at the offsets `first` to `last` are on the path with this index.
 		forEachRun(inventory.runs(scan.page), (first, last, index) => {
-			if (!paths.has(index)) paths.set(index, this.#describePath(scan, inventory, nodeNumber, index));
-			const path = paths.get(index);
+			const path = paths.getOrInsertComputed(index, () => this.#describePath(scan, inventory, nodeNumber, index));
 			if (path === undefined) return;
 			for (let offset = first; offset <= last; offset++) {
 				const disk = scan.failedDisks[offset];
@@ -180,12 +179,11 @@ export class Copies {
 	#describePath(scan: PageScan, inventory: Inventory, nodeNumber: number, index: number): PathCopy | undefined {
 		const copy = copyAt(inventory, index);
 		if (copy === undefined) return undefined;
-		const key = storageKey(copy);
-		if (!scan.storageNumbers.has(key)) scan.storageNumbers.set(key, scan.storageNumbers.size + 1);
+		const storage = scan.storageNumbers.getOrInsert(storageKey(copy), scan.storageNumbers.size + 1);
 		return {
 			place: this.#placeNumber(copy),
 			node: nodeNumber,
-			storage: copy.problem === null ? (scan.storageNumbers.get(key) as number) : NONE,
+			storage: copy.problem === null ? storage : NONE,
 			needed: scan.machines.neededBy(inventory, index),
 			isDirect: !isProxied(inventory, copy.path),
 			isPathWorking: inventory.paths[index]?.problem === null,
@@ -261,18 +259,14 @@ export class Copies {
 	}
 
 	#lastSeenIn(page: number): LastSeen {
-		const seen = this.#lastSeen.get(page) ?? {
+		return this.#lastSeen.getOrInsertComputed(page, () => ({
 			places: new Uint16Array(PAGE_SECTORS),
 			wasUsable: new Uint8Array(PAGE_SECTORS),
-		};
-		this.#lastSeen.set(page, seen);
-		return seen;
+		}));
 	}
 
 	#placeNumber({ node, path }: Place): number {
-		const key = `${node}:${path}`;
-		if (!this.#placeNumbers.has(key)) this.#placeNumbers.set(key, this.#places.push({ node, path }));
-		return this.#placeNumbers.get(key) as number;
+		return this.#placeNumbers.getOrInsertComputed(`${node}:${path}`, () => this.#places.push({ node, path }));
 	}
 }
 

@@ -55,10 +55,7 @@ export function partitionsByPage({ deadlines }: MinerState): ReadonlyMap<number,
 	const byPage = new Map<number, [number, PartitionState][]>();
 	for (const { index, partitions } of deadlines) {
 		for (const partition of partitions) {
-			for (const page of pagesOf(partition)) {
-				if (!byPage.has(page)) byPage.set(page, []);
-				byPage.get(page)?.push([index, partition]);
-			}
+			for (const page of pagesOf(partition)) byPage.getOrInsert(page, []).push([index, partition]);
 		}
 	}
 	return new Map([...byPage].sort(([a], [b]) => a - b));

@@ -55,9 +55,7 @@ export class ViewChecks {
 				const key = keyOf({ node, path: reachable ? path : null });
 				const outage = this.#outages.get(key) ?? { sample: Bitfield.empty, checkedMs: -Infinity, isViewable: false };
 				outages.set(key, outage);
-				if (outage.isViewable) continue;
-				const disks = unviewable.get(inventory) ?? new Map<number, OwnDisk>();
-				unviewable.set(inventory, disks.set(index, { node, path }));
+				if (!outage.isViewable) unviewable.getOrInsert(inventory, new Map()).set(index, { node, path });
 			}
 		}
 		const hasChanged = !isDeepStrictEqual([...unviewable.values()], [...this.#unviewable.values()]);
