@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { Envelope } from '../../src/codec/mesh/envelope.ts';
@@ -26,6 +25,7 @@ import { configured, found } from '../support/founder.ts';
 import { memoryLog } from '../support/memory-log.ts';
 import { memoryMetrics } from '../support/memory-metrics.ts';
 import { hurried } from '../support/system-clock.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 import { until } from '../support/until.ts';
 
 const good = itemOf(0);
@@ -111,14 +111,8 @@ async function livesUntilOneStays(run: () => Promise<Life>): Promise<{ readonly 
 	throw new Error('it died ten times');
 }
 
-async function scratch(t: TestContext): Promise<string> {
-	const folder = await mkdtemp(join(tmpdir(), 'poster-poison-'));
-	t.after(() => rm(folder, { recursive: true, force: true }));
-	return folder;
-}
-
 test('a stored statement that crashes every tick is set aside, raises an alarm and stays ignored', async (t) => {
-	const folder = await scratch(t);
+	const folder = temporaryFolder('poster-poison-', t);
 	const bench = new ClaimBench({ others: 1 });
 	bench.announce(good);
 	bench.announce(poison);
@@ -158,7 +152,7 @@ test('a stored statement that crashes every tick is set aside, raises an alarm a
 });
 
 test('a stored entry that cannot be read is set aside at once', async (t) => {
-	const folder = await scratch(t);
+	const folder = temporaryFolder('poster-poison-', t);
 	const bench = new ClaimBench({ others: 1 });
 	bench.announce(good);
 	const { config } = bench.state;
@@ -173,7 +167,7 @@ test('a stored entry that cannot be read is set aside at once', async (t) => {
 });
 
 test('incarnation and sequence numbers are never set aside, so that none is reused', async (t) => {
-	const folder = await scratch(t);
+	const folder = temporaryFolder('poster-poison-', t);
 	const { config } = new ClaimBench().state;
 	const store = await openStore(join(folder, 'store'), config.self);
 	await store.write([{ type: 'put', key: 'q', value: Uint8Array.of(0xff) }]);
@@ -182,7 +176,7 @@ test('incarnation and sequence numbers are never set aside, so that none is reus
 });
 
 test('a statement that causes a delayed crash is isolated and quarantined', async (t) => {
-	const folder = await scratch(t);
+	const folder = temporaryFolder('poster-poison-', t);
 	const bench = new ClaimBench({ others: 4 });
 	const { config } = bench.state;
 	const inputs: EventOf<'statement'>[] = [];
@@ -205,7 +199,7 @@ test('a statement that causes a delayed crash is isolated and quarantined', asyn
 });
 
 test("unexplained crashes set aside peers' statements, then everything but incarnation and sequence", async (t) => {
-	const folder = await scratch(t);
+	const folder = temporaryFolder('poster-poison-', t);
 	const bench = new ClaimBench({ others: 1 });
 	bench.announce(good);
 	const { config } = bench.state;
@@ -245,7 +239,7 @@ test('after many unexplained crashes, only the entries of the core are set aside
 });
 
 test('crashes attributed to inputs never remove store entries', async (t) => {
-	const folder = await scratch(t);
+	const folder = temporaryFolder('poster-poison-', t);
 	const bench = new ClaimBench({ others: 1 });
 	bench.announce(good);
 	const { config } = bench.state;
@@ -260,7 +254,7 @@ test('crashes attributed to inputs never remove store entries', async (t) => {
 });
 
 test("setting more entries aside keeps earlier local results and drops peers' statements", async (t) => {
-	const folder = await scratch(t);
+	const folder = temporaryFolder('poster-poison-', t);
 	const bench = new ClaimBench({ others: 1 });
 	bench.announce(good);
 	const body = { work: good.id, proof: new Uint8Array(192).fill(3), skipped: Bitfield.empty, refusals: [], proveMs: 1 };
@@ -284,7 +278,7 @@ test("setting more entries aside keeps earlier local results and drops peers' st
 });
 
 test('a node with a damaged store entry starts, reports it in its status and can restart', async (t) => {
-	const home = join(await scratch(t), 'home');
+	const home = join(temporaryFolder('poster-poison-', t), 'home');
 	await found(home);
 	await configured(home);
 	const paths = homePaths(home);

@@ -1,11 +1,11 @@
 /** Evaluates the alert rules with `promtool` from the PATH. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { assertMet, PROMETHEUS } from '../../scripts/needs.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 
 assertMet(PROMETHEUS);
 
@@ -96,8 +96,7 @@ for (const [name, [nodes, alerts]] of Object.entries(CASES)) {
 			})),
 		};
 		const tests = [{ interval: '1m', input_series: nodes.flat(), promql_expr_test: [check] }];
-		const folder = mkdtempSync(join(tmpdir(), 'poster-rules-'));
-		t.after(() => rmSync(folder, { recursive: true }));
+		const folder = temporaryFolder('poster-rules-', t);
 		const file = join(folder, 'test.yaml');
 		writeFileSync(file, JSON.stringify({ rule_files: RULES, tests }));
 		const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', file], { encoding: 'utf8' });

@@ -1,8 +1,6 @@
 /** Cross-builds the worker, and proves with it under qemu-user. The host's worker verifies the proof. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { IN_WORKSPACE, TARGET } from '../../scripts/cargo.ts';
@@ -14,6 +12,7 @@ import { NativeChild } from '../../src/io/native/worker/native-child.ts';
 import { ensureNative, ensureParams, nativeChild } from '../support/native-fixtures.ts';
 import { silentLog } from '../support/silent-log.ts';
 import { systemClock } from '../support/system-clock.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 import { UNOPTIMIZED } from '../support/unoptimized.ts';
 
 assertMet(ARM64);
@@ -33,8 +32,7 @@ function crossBuild(): readonly string[] {
 
 test('the arm64 worker makes a valid 2 KiB WindowPoSt with the built-in prover', async (t) => {
 	const command = crossBuild();
-	const folder = await mkdtemp(join(tmpdir(), 'poster-arm64-'));
-	t.after(() => rm(folder, { recursive: true }));
+	const folder = temporaryFolder('poster-arm64-', t);
 	const keys = ['--params', await ensureParams(), '--test-params'];
 	const job = await makeSample([await ensureNative()], folder, WINDOW_2KIB, never);
 	const child = new NativeChild(

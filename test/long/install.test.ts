@@ -1,16 +1,15 @@
 /** Installs the last commit in each documented way and uses it outside the checkout. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdir, mkdtemp, rm, symlink } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, symlink } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { programVersion } from '../../src/node/base/runtime/version.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const repository = resolve(import.meta.dirname, '../..');
-const root = await mkdtemp(join(tmpdir(), 'poster-install-'));
-after(() => rm(root, { recursive: true }));
+const root = temporaryFolder('poster-install-');
 
 const run = async (command, args, options = {}) =>
 	(await promisify(execFile)(command, args, { cwd: root, ...options })).stdout.trim().split('\n').at(-1);

@@ -60,7 +60,7 @@ import { OLD_EPOCHS, type Plan, type PlannedFault, VERDICT_EPOCHS } from './plan
 import type { Notification } from './receivers.ts';
 
 export interface Finding {
-	/** The name of a rule in the header of an oracle. */
+	/** The name of a rule in the header of this file. */
 	readonly rule: string;
 	readonly detail: string;
 }

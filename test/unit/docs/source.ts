@@ -11,6 +11,4 @@ export const sourceOf = (pattern: string): string =>
 		.map((file) => readFileSync(join(repository, file), 'utf8').replace(/\/\*\*[\s\S]*?\*\//g, ''))
 		.join('\n');
 
-export const literalsIn = (code: string): string[] => [...code.matchAll(/'([a-z-]+)'/g)].map(([, name = '']) => name);
-
 export const alarmCodes = (): string[] => Object.keys(ALARMS);

@@ -1,15 +1,14 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { sha256Hex } from '../../../../../src/codec/mesh/work-id.ts';
 import type { Event } from '../../../../../src/core/api.ts';
 import { epoch } from '../../../../../src/domain/ids.ts';
 import { MAX_QUARANTINED, Quarantine } from '../../../../../src/node/base/runtime/quarantine.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
-const folder = await mkdtemp(join(tmpdir(), 'poster-quarantine-'));
-after(() => rm(folder, { recursive: true, force: true }));
+const folder = temporaryFolder('poster-quarantine-');
 
 const statement = (id: number): Event => ({ type: 'statement', raw: rawOf(id) }) as unknown as Event;
 const rawOf = (id: number): Uint8Array => Uint8Array.of(id & 255, id >> 8);

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, rm, truncate, writeFile } from 'node:fs/promises';
+import { rm, truncate, writeFile } from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import os from 'node:os';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { resourceSteps } from '../../../../../src/node/monitoring/observations/rehearsal/resources-step.ts';
 import { memoryShortage, parameterDisk, usableMemory } from '../../../../../src/node/proving/workers/shortages.ts';
 import { host } from '../../../../support/system-host.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
 const GB = 1e9;
 const onLinux = { skip: process.platform !== 'linux' };
@@ -30,8 +30,7 @@ function setFreeMemory(t, bytes: number) {
 
 /** A CPU slot whose 32 GiB parameters are a sparse file. */
 async function withParameters(t) {
-	const folder = await mkdtemp(join(os.tmpdir(), 'poster-shortages-'));
-	t.after(() => rm(folder, { recursive: true }));
+	const folder = temporaryFolder('poster-shortages-', t);
 	const wanted = workload('slots = 1', [13], folder);
 	const { path } = parameterDisk(wanted);
 	await writeFile(path, '');
