@@ -50,20 +50,27 @@ export function readBigInt(value: unknown, path: string): bigint {
 /** Base64, with any padding or none. `null` means empty. */
 export function readBytes(value: unknown, path: string): Uint8Array {
 	if (value === null) return new Uint8Array();
-	try {
+	return orBadJson(path, 'base64', value, () => {
 		const text = readString(value, path);
 		const [digits = ''] = text.split('=', 1);
 		const bytes = Uint8Array.fromBase64(digits);
 		// The decoder ignores white space and surplus bits, so compare with the encoding of its result.
 		if (bytes.toBase64({ omitPadding: true }).padEnd(text.length, '=') === text) return bytes;
 		throw new SyntaxError('not the encoding of its bytes');
-	} catch (cause) {
-		throw badJson(path, 'base64', value, cause);
-	}
+	});
 }
 
 export function writeBytes(bytes: Uint8Array): string {
 	return bytes.toBase64();
+}
+
+/** Turns any error of `read` into `bad-json`. */
+export function orBadJson<T>(path: string, expected: string, value: unknown, read: () => T): T {
+	try {
+		return read();
+	} catch (cause) {
+		throw badJson(path, expected, value, cause);
+	}
 }
 
 export function badJson(path: string, expected: string, value: unknown, cause?: unknown): PosterError {

@@ -16,7 +16,16 @@ import type {
 	TipSet,
 } from '../../domain/chain.ts';
 import { type ActorId, actorId, deadlineIndex, epoch, sectorNumber } from '../../domain/ids.ts';
-import { badJson, type JsonObject, readBigInt, readBoolean, readInteger, readList, readObject } from '../json-read.ts';
+import {
+	badJson,
+	type JsonObject,
+	orBadJson,
+	readBigInt,
+	readBoolean,
+	readInteger,
+	readList,
+	readObject,
+} from '../json-read.ts';
 import { commROfSealedCid } from './cid.ts';
 import { addressFromJson, cidFromJson, tipSetKeyFromJson, tokensFromJson } from './lotus-json.ts';
 import { bitfieldFromJson, bitfieldToJson } from './rle-plus.ts';
@@ -209,12 +218,4 @@ function optionalEpoch(value: unknown): number {
 
 function readBitfield(value: unknown, path: string): Bitfield {
 	return orBadJson(path, 'a bitfield', value, () => bitfieldFromJson(value));
-}
-
-function orBadJson<T>(path: string, expected: string, value: unknown, read: () => T): T {
-	try {
-		return read();
-	} catch (cause) {
-		throw badJson(path, expected, value, cause);
-	}
 }

@@ -8,6 +8,7 @@ import type { IncludedGas, IncludedMessage, Message, SignedMessage } from '../..
 import {
 	badJson,
 	type JsonObject,
+	orBadJson,
 	readBigInt,
 	readBytes,
 	readInteger,
@@ -25,11 +26,7 @@ const TIP_SET_BLOCKS = 100;
 
 export function cidFromJson(value: unknown, path: string): CidText {
 	const { '/': text } = readObject(value, path);
-	try {
-		return normalizeCid(readString(text, path));
-	} catch (cause) {
-		throw badJson(path, 'a CID', value, cause);
-	}
+	return orBadJson(path, 'a CID', value, () => normalizeCid(readString(text, path)));
 }
 
 export function cidToJson(cid: CidText): JsonObject {
@@ -38,11 +35,7 @@ export function cidToJson(cid: CidText): JsonObject {
 
 /** An address with the prefix `f`. */
 export function addressFromJson(value: unknown, path: string): string {
-	try {
-		return normalizeAddress(readString(value, path));
-	} catch (cause) {
-		throw badJson(path, 'an address', value, cause);
-	}
+	return orBadJson(path, 'an address', value, () => normalizeAddress(readString(value, path)));
 }
 
 export function tokensFromJson(value: unknown, path: string): AttoFil {

@@ -62,12 +62,9 @@ export function signingBytes(message: Message): Uint8Array {
 /** A sign byte (0 positive, 1 negative) and the magnitude, big endian; zero is empty. */
 export function encodeBigInt(value: bigint): Uint8Array {
 	if (value === 0n) return new Uint8Array();
-	const bytes = [value < 0n ? 1 : 0];
 	const digits = (value < 0n ? -value : value).toString(16);
-	for (let i = digits.length % 2 === 0 ? 0 : -1; i < digits.length; i += 2) {
-		bytes.push(Number.parseInt(digits.slice(Math.max(i, 0), i + 2), 16));
-	}
-	return Uint8Array.from(bytes);
+	const magnitude = Uint8Array.fromHex(digits.length % 2 === 0 ? digits : `0${digits}`);
+	return Uint8Array.of(value < 0n ? 1 : 0, ...magnitude);
 }
 
 /** Throws `bad-cbor` unless the encoding is minimal. */

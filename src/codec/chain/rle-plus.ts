@@ -99,14 +99,8 @@ export function bitfieldFromJson(value: unknown, bounds: BitfieldBounds = DEFAUL
 	return bitfieldOfRunLengths(value, bounds);
 }
 
-function runLengths({ runs }: Bitfield): number[] {
-	const lengths: number[] = [];
-	let end = 0;
-	for (const run of runs) {
-		lengths.push(run.start - end, run.end - run.start);
-		end = run.end;
-	}
-	return lengths;
+function runLengths({ bounds }: Bitfield): number[] {
+	return bounds.map((bound, i) => bound - (bounds[i - 1] ?? 0));
 }
 
 function bitfieldOfRunLengths(lengths: readonly number[], bounds: BitfieldBounds): Bitfield {

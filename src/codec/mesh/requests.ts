@@ -88,8 +88,7 @@ function listing<T>(key: string, entry: wire.Format<T>): Listing<T> {
 		encode: (entries) => ({ key, expires: NEVER, data: encode(entries) }),
 		decode(extension) {
 			if (extension === undefined) return [];
-			if (!decoded.has(extension)) decoded.set(extension, decode(extension.data) ?? []);
-			return decoded.get(extension) as readonly T[];
+			return decoded.getOrInsertComputed(extension, () => decode(extension.data) ?? []);
 		},
 	};
 }
