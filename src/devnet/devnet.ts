@@ -198,14 +198,9 @@ async function writeSecret(path: string, text: string): Promise<void> {
 	await file.writeFile(`${text}\n`);
 }
 
-function checkOptions(options: {
-	readonly networkName: string;
-	readonly epochMs: number;
-	readonly startEpoch: number;
-	readonly fullNodes: number;
-	readonly port: number;
-}): void {
-	const { networkName, epochMs, startEpoch, fullNodes, port } = options;
+type CheckedOptions = Required<Pick<DevnetOptions, 'networkName' | 'epochMs' | 'startEpoch' | 'fullNodes' | 'port'>>;
+
+function checkOptions({ networkName, epochMs, startEpoch, fullNodes, port }: CheckedOptions): void {
 	const invalid = (message: string): PosterError =>
 		new PosterError('devnet-options', message, { advice: 'See `poster-node devnet --help` for the valid ranges.' });
 	if (isPublicNetwork(networkName)) throw invalid(`${networkName} is the name of a public network`);

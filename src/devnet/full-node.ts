@@ -17,7 +17,7 @@ import type { Account } from './actor/state.ts';
 import { Chain, type ChainOptions } from './chain/chain.ts';
 import type { TipSetNode } from './chain/tipset.ts';
 import { type Key, signMessage } from './keys.ts';
-import { MessagePool } from './mpool/mpool.ts';
+import { loadSender, MessagePool } from './mpool/mpool.ts';
 import { selectMessages } from './mpool/select.ts';
 import { RpcError } from './rpc-error.ts';
 import { Statistics } from './statistics.ts';
@@ -165,11 +165,7 @@ export class FullNode {
 	async push(signed: SignedMessage, pool: MessagePool = this.pool): Promise<CidText> {
 		MessagePool.check(signed);
 		if (pool.size >= limits.devnetPending) throw new RpcError('message pool is full');
-		const account = resolve(this.chain.head.after, signed.message.from);
-		if (account === undefined) {
-			throw new RpcError(`resolution lookup failed (${signed.message.from}): actor not found`);
-		}
-		await this.#checkSignature(signed, account);
+		await this.#checkSignature(signed, loadSender(this.chain.head.after, signed.message.from));
 		return pool.add(signed, this.chain.head.after);
 	}
 

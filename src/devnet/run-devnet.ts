@@ -1,5 +1,6 @@
 /** Runs the embedded chain with the native verifier. */
 
+import { once } from 'node:events';
 import { NativeVerifier } from '../io/native/proving/verifier.ts';
 import { NativeChild } from '../io/native/worker/native-child.ts';
 import type { Clock } from '../ports/clock.ts';
@@ -29,24 +30,12 @@ export async function runDevnet(
 		nice: 0,
 	});
 	const verifier = new NativeVerifier(child);
-	try {
-		// Fail now if the keys are missing, rather than at the first dispute.
-		await child.start(signal);
-		const devnet = await startDevnet(options, { ...ports, verifier });
-		try {
-			started(devnet);
-			await aborted(signal);
-		} finally {
-			await devnet.close();
-		}
-	} finally {
-		await verifier.close();
-	}
-}
-
-function aborted(signal: AbortSignal): Promise<void> {
-	const { promise, resolve } = Promise.withResolvers<void>();
-	signal.addEventListener('abort', () => resolve(), { once: true });
-	if (signal.aborted) resolve();
-	return promise;
+	await using stack = new AsyncDisposableStack();
+	stack.defer(() => verifier.close());
+	// Fail now if the keys are missing, rather than at the first dispute.
+	await child.start(signal);
+	const devnet = await startDevnet(options, { ...ports, verifier });
+	stack.defer(() => devnet.close());
+	started(devnet);
+	if (!signal.aborted) await once(signal, 'abort');
 }

@@ -45,13 +45,13 @@ export class Statistics {
 
 	addPruned(nodes: readonly TipSetNode[]): void {
 		const events = nodes.flatMap((node) => node.events);
-		if (events.length > 0) this.#pruned = sum(this.#pruned, totals(countPartitions(events), events));
+		if (events.length > 0) this.#pruned = addUp(this.#pruned, countPartitions(events), events);
 	}
 
 	report(head: TipSetNode): StatisticsReport {
 		const events = [...ancestry(head)].reverse().flatMap((node) => node.events);
 		const partitions = countPartitions(events);
-		return { ...sum(this.#pruned, totals(partitions, events)), partitions };
+		return { ...addUp(this.#pruned, partitions, events), partitions };
 	}
 }
 
@@ -76,34 +76,16 @@ function countPartitions(events: readonly ChainEvent[]): readonly PartitionStati
 	return [...byPartition.values()];
 }
 
-function totals(partitions: readonly PartitionStatistics[], events: readonly ChainEvent[]): Totals {
-	const recoveries = { ...NOTHING.recoveries };
+function addUp(before: Totals, partitions: readonly PartitionStatistics[], events: readonly ChainEvent[]): Totals {
+	const recoveries = { ...before.recoveries };
 	for (const event of events) if (event.kind === 'recovery') recoveries[event.outcome]++;
-	const disputes = { ...NOTHING.disputes };
+	const disputes = { ...before.disputes };
 	for (const event of events) if (event.kind === 'dispute') disputes[event.outcome]++;
 	return {
-		acceptedPartitions: partitions.filter(({ accepted }) => accepted > 0).length,
-		missedPartitions: partitions.filter(({ missed }) => missed).length,
-		paidTwice: partitions.reduce((all, { messages }) => all + Math.max(0, messages - 1), 0),
+		acceptedPartitions: before.acceptedPartitions + partitions.filter(({ accepted }) => accepted > 0).length,
+		missedPartitions: before.missedPartitions + partitions.filter(({ missed }) => missed).length,
+		paidTwice: partitions.reduce((all, { messages }) => all + Math.max(0, messages - 1), before.paidTwice),
 		recoveries,
 		disputes,
-	};
-}
-
-function sum(a: Totals, b: Totals): Totals {
-	return {
-		acceptedPartitions: a.acceptedPartitions + b.acceptedPartitions,
-		missedPartitions: a.missedPartitions + b.missedPartitions,
-		paidTwice: a.paidTwice + b.paidTwice,
-		recoveries: {
-			declared: a.recoveries.declared + b.recoveries.declared,
-			repeated: a.recoveries.repeated + b.recoveries.repeated,
-			failed: a.recoveries.failed + b.recoveries.failed,
-		},
-		disputes: {
-			lost: a.disputes.lost + b.disputes.lost,
-			survived: a.disputes.survived + b.disputes.survived,
-			refused: a.disputes.refused + b.disputes.refused,
-		},
 	};
 }

@@ -48,6 +48,10 @@ export function ensure(condition: boolean, code: number, text: string): asserts 
 	if (!condition) throw new Abort(code, text);
 }
 
+export function ensureArgument(condition: boolean, text: string): asserts condition {
+	ensure(condition, exitCode.illegalArgument, text);
+}
+
 /** Runs `act`, putting `prefix: ` before the text of an abort. */
 export function within<T>(prefix: string, act: () => T): T {
 	try {

@@ -3,10 +3,9 @@
  * the sender's nonce and balance. Source: ref-fvm `executor/default.rs`.
  */
 import { parseAddress } from '../../codec/chain/address.ts';
-import { messageCid } from '../../codec/chain/message.ts';
 import { assert } from '../../domain/errors.ts';
 import { min } from '../../domain/fees.ts';
-import { type ActorId, actorId, type CidText } from '../../domain/ids.ts';
+import { type ActorId, actorId } from '../../domain/ids.ts';
 import type { Message } from '../../domain/message.ts';
 import { effectivePremium } from '../chain/base-fee.ts';
 import { Abort, exitCode, exitName } from './abort.ts';
@@ -30,33 +29,27 @@ export interface Applied {
 	readonly event: ChainEvent | undefined;
 }
 
-/** Fees of an included message. A simulated call pays none. */
-export interface Fees {
-	readonly baseFee: bigint;
-	/** CID under which the message landed. */
-	readonly cid: CidText;
-}
-
+/** Only an included message has a `baseFee`. A simulated call pays no fees. */
 export async function applyMessage(
 	context: Omit<CallContext, 'caller'>,
 	world: StateTree,
 	message: Message,
-	fees?: Fees,
+	baseFee?: bigint,
 ): Promise<Applied> {
 	const sender = resolve(world, message.from);
 	assert(sender !== undefined, 'the sender was checked before');
 	const withNonceUsed = withAccount(world, { ...sender, nonce: message.nonce + 1 });
 	const outcome = await runCall({ ...context, caller: sender.id }, withNonceUsed, message);
 	const gas = gasOf(outcome.gas, message, outcome.sectors);
-	const outOfGas = fees !== undefined && gas > message.gasLimit;
+	const outOfGas = baseFee !== undefined && gas > message.gasLimit;
 	const failure = outOfGas ? new Abort(exitCode.outOfGas, 'out of gas') : outcome.failure;
 	const receipt = { exitCode: failure?.exitCode ?? exitCode.ok, gasUsed: outOfGas ? message.gasLimit : gas };
 	const miner = findMiner(world, message.to);
 	return {
-		world: chargeFees(failure === undefined ? outcome.world : withNonceUsed, sender.id, message, receipt, fees),
+		world: chargeFees(failure === undefined ? outcome.world : withNonceUsed, sender.id, message, receipt, baseFee),
 		receipt,
 		error: failure === undefined ? undefined : backtrace(message, failure),
-		event: miner && eventOf(miner, message, { cid: fees?.cid ?? messageCid(message), gas: outcome.gas, failure }),
+		event: miner && eventOf(miner, message, failure),
 	};
 }
 
@@ -124,13 +117,13 @@ function chargeFees(
 	sender: ActorId,
 	message: Message,
 	{ gasUsed }: Receipt,
-	fees: Fees | undefined,
+	baseFee: bigint | undefined,
 ): StateTree {
-	if (fees === undefined) return world;
+	if (baseFee === undefined) return world;
 	const account = world.accounts.get(sender) as Account;
 	const burntGas = BigInt(gasUsed) + overestimationGas(BigInt(gasUsed), BigInt(message.gasLimit));
-	const burnt = min(fees.baseFee, message.gasFeeCap) * burntGas;
-	const tip = effectivePremium(message, fees.baseFee) * BigInt(message.gasLimit);
+	const burnt = min(baseFee, message.gasFeeCap) * burntGas;
+	const tip = effectivePremium(message, baseFee) * BigInt(message.gasLimit);
 	const balance = account.balance - min(account.balance, burnt + tip);
 	return { ...withAccount(world, { ...account, balance }), burnt: world.burnt + burnt };
 }

@@ -65,8 +65,5 @@ function blockOf(value: unknown): { readonly cid: CidText; readonly bytes: Uint8
 /** The state is immutable, so a result holds for as long as its object exists. */
 function memoized<K extends object, V>(compute: (key: K) => V): (key: K) => V {
 	const results = new WeakMap<K, V>();
-	return (key) => {
-		if (!results.has(key)) results.set(key, compute(key));
-		return results.get(key) as V;
-	};
+	return (key) => results.getOrInsertComputed(key, compute);
 }

@@ -5,7 +5,7 @@
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { SectorDeclaration } from '../../domain/message.ts';
 import { declarationDeadline } from '../deadlines.ts';
-import { ensure, exitCode, within } from './abort.ts';
+import { ensureArgument, within } from './abort.ts';
 import { type CallContext, requireControl } from './context.ts';
 import { repayDebtsOrAbort } from './monies.ts';
 import { declareFaults as addFaults, declareRecovered as addRecoveries } from './partition.ts';
@@ -36,7 +36,7 @@ function groupByDeadline({ policy }: CallContext, declared: readonly SectorDecla
 	const byDeadline = new Map<number, Map<number, Bitfield>>();
 	for (const { deadline, partition, sectors } of declared) {
 		within(`failed to process deadline ${deadline}, partition ${partition}`, () =>
-			ensure(deadline < policy.periodDeadlines, exitCode.illegalArgument, `invalid deadline ${deadline}`),
+			ensureArgument(deadline < policy.periodDeadlines, `invalid deadline ${deadline}`),
 		);
 		const partitions = byDeadline.getOrInsert(deadline, new Map());
 		partitions.set(partition, (partitions.get(partition) ?? Bitfield.empty).union(sectors));
@@ -49,11 +49,7 @@ function groupByDeadline({ policy }: CallContext, declared: readonly SectorDecla
 }
 
 function requireAtMost(what: string, count: number, max: number): void {
-	ensure(
-		count <= max,
-		exitCode.illegalArgument,
-		`cannot process requested parameters: too many ${what} ${count}, max ${max}`,
-	);
+	ensureArgument(count <= max, `cannot process requested parameters: too many ${what} ${count}, max ${max}`);
 }
 
 interface Declaration {
@@ -66,9 +62,8 @@ function declare(context: CallContext, miner: Miner, declared: ByDeadline, { kin
 	let next = miner;
 	for (const [index, partitions] of [...declared].sort(([a], [b]) => a - b)) {
 		const target = declarationDeadline(context.policy, miner.periodStart, index, context.epoch);
-		ensure(
+		ensureArgument(
 			context.epoch < target.faultCutoff,
-			exitCode.illegalArgument,
 			`failed ${kind} declaration at deadline ${index}: late fault or recovery declaration`,
 		);
 		let deadline = next.deadlines[index] as Deadline;

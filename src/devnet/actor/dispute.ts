@@ -7,7 +7,7 @@ import { unionOf } from '../../domain/bitfield.ts';
 import { min } from '../../domain/fees.ts';
 import { deadlineInfo, disputable } from '../deadlines.ts';
 import { invalidPostFee, provingPeriod } from '../policy.ts';
-import { Abort, ensure, exitCode } from './abort.ts';
+import { Abort, ensure, ensureArgument, exitCode } from './abort.ts';
 import type { CallContext } from './context.ts';
 import { applyPenalty } from './monies.ts';
 import { addFaults, partitionAt, withPartition } from './partition.ts';
@@ -30,9 +30,8 @@ export async function disputeWindowedPost(
 	params: DisputeWindowedPoStParams,
 ): Promise<Disputed> {
 	const { policy, epoch } = context;
-	ensure(
+	ensureArgument(
 		params.deadline < policy.periodDeadlines,
-		exitCode.illegalArgument,
 		`invalid deadline ${params.deadline} of ${policy.periodDeadlines}`,
 	);
 	ensure(

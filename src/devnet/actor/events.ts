@@ -1,17 +1,13 @@
-/** Chain events for the statistics. They are stored with their tipset, so a reorg reverts them. */
-import type { CidText } from '../../domain/ids.ts';
 import type { MissedPartition } from './cron.ts';
 
 /** A SubmitWindowedPoSt that landed, whatever its exit code. */
 export interface PostEvent {
 	readonly kind: 'post';
-	readonly message: CidText;
 	readonly miner: number;
 	readonly periodStart: number;
 	readonly deadline: number;
 	readonly partitions: readonly number[];
 	readonly exitCode: number;
-	readonly verified: boolean;
 }
 
 /** A DisputeWindowedPoSt that landed. */
@@ -21,11 +17,6 @@ export interface DisputeEvent {
 	 * `lost`: the proof was invalid. `survived`: the proof was valid. `refused`: the dispute failed for another reason.
 	 */
 	readonly outcome: 'lost' | 'survived' | 'refused';
-	readonly message: CidText;
-	readonly miner: number;
-	readonly deadline: number;
-	readonly postIndex: number;
-	readonly exitCode: number;
 }
 
 /** A DeclareFaultsRecovered that landed. */

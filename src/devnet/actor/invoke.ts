@@ -7,9 +7,8 @@ import {
 } from '../../codec/chain/miner-params.ts';
 import { type Bitfield, unionOf } from '../../domain/bitfield.ts';
 import { isPosterError } from '../../domain/errors.ts';
-import type { CidText } from '../../domain/ids.ts';
 import type { Message } from '../../domain/message.ts';
-import { Abort, ensure, exitCode } from './abort.ts';
+import { Abort, ensureArgument, exitCode } from './abort.ts';
 import type { CallContext } from './context.ts';
 import { declareFaults, declareFaultsRecovered } from './declare.ts';
 import { disputeWindowedPost, VALID_POST } from './dispute.ts';
@@ -23,13 +22,6 @@ export interface Invoked {
 	readonly world: StateTree;
 	readonly gas: GasClass;
 	readonly sectors?: SectorWork;
-}
-
-/** How a call ended. */
-export interface Landed {
-	readonly cid: CidText;
-	readonly gas: GasClass;
-	readonly failure: Abort | undefined;
 }
 
 const METHOD_SEND = 0;
@@ -80,21 +72,17 @@ export function invalidMethod({ method }: Message): Abort {
 }
 
 /** The event for a submission, recovery or dispute. Undefined for other methods and undecodable parameters. */
-export function eventOf(miner: Miner, message: Message, landed: Landed): ChainEvent | undefined {
-	const { cid, failure } = landed;
-	const code = failure?.exitCode ?? exitCode.ok;
+export function eventOf(miner: Miner, message: Message, failure: Abort | undefined): ChainEvent | undefined {
 	try {
 		if (message.method === minerMethod.submitWindowedPoSt) {
 			const { deadline, partitions } = decodeSubmitWindowedPoSt(message.params);
 			return {
 				kind: 'post',
-				message: cid,
 				miner: miner.id,
 				periodStart: miner.periodStart,
 				deadline,
 				partitions: partitions.map(({ index }) => index),
-				exitCode: code,
-				verified: landed.gas === 'post-verified',
+				exitCode: failure?.exitCode ?? exitCode.ok,
 			};
 		}
 		if (message.method === minerMethod.declareFaultsRecovered) {
@@ -106,11 +94,11 @@ export function eventOf(miner: Miner, message: Message, landed: Landed): ChainEv
 			return { kind: 'recovery', outcome: isNew ? 'declared' : 'repeated' };
 		}
 		if (message.method === minerMethod.disputeWindowedPoSt) {
-			const { deadline, postIndex } = decodeDisputeWindowedPoSt(message.params);
+			// This throws for undecodable parameters.
+			decodeDisputeWindowedPoSt(message.params);
 			// The outcome is the miner's: it has lost if the dispute succeeds.
 			const ifFailed = failure?.message === VALID_POST ? 'survived' : 'refused';
-			const outcome = failure === undefined ? 'lost' : ifFailed;
-			return { kind: 'dispute', outcome, message: cid, miner: miner.id, deadline, postIndex, exitCode: code };
+			return { kind: 'dispute', outcome: failure === undefined ? 'lost' : ifFailed };
 		}
 		return undefined;
 	} catch (error) {
@@ -125,7 +113,7 @@ function burn(world: StateTree, amount: bigint): StateTree {
 
 /** The actor validates bitfields while it decodes, so a bad one fails before any other check. */
 function decoded<T>(decode: (bytes: Uint8Array) => T, { params }: Message): T {
-	ensure(params.length > 0, exitCode.illegalArgument, 'method expects arguments');
+	ensureArgument(params.length > 0, 'method expects arguments');
 	try {
 		return decode(params);
 	} catch (error) {

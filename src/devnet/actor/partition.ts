@@ -1,15 +1,11 @@
 /** Faults and recoveries of one partition. Source: builtin-actors `actors/miner/src/partition_state.rs`. */
 import { Bitfield } from '../../domain/bitfield.ts';
-import { ensure, exitCode, within } from './abort.ts';
+import { ensure, ensureArgument, exitCode, within } from './abort.ts';
 import { activeSectors, type Deadline, liveSectors, type Partition } from './state.ts';
 
 /** Marks skipped sectors faulty and retracts their recoveries. */
 export function recordSkipped(partition: Partition, skipped: Bitfield): Partition {
-	ensure(
-		skipped.isSubsetOf(partition.sectors),
-		exitCode.illegalArgument,
-		'skipped faults contains sectors outside partition',
-	);
+	ensureArgument(skipped.isSubsetOf(partition.sectors), 'skipped faults contains sectors outside partition');
 	return addFaults(partition, skipped);
 }
 
@@ -78,9 +74,8 @@ export function terminate(partition: Partition, sectors: Bitfield): Partition {
 }
 
 function requireAssigned(partition: Partition, sectors: Bitfield): void {
-	ensure(
+	ensureArgument(
 		sectors.isSubsetOf(partition.sectors),
-		exitCode.illegalArgument,
 		'failed fault declaration: not all sectors are assigned to the partition',
 	);
 }

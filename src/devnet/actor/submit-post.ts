@@ -6,7 +6,7 @@ import type { SubmitWindowedPoStParams } from '../../codec/chain/miner-params.ts
 import { Bitfield, unionOf } from '../../domain/bitfield.ts';
 import { PROOF_BYTES } from '../../domain/proof.ts';
 import { deadlineInfo, isOpen } from '../deadlines.ts';
-import { Abort, ensure, exitCode, within } from './abort.ts';
+import { Abort, ensure, ensureArgument, exitCode, within } from './abort.ts';
 import { type CallContext, requireControl } from './context.ts';
 import { partitionAt, recordSkipped, recoverFaults, withPartition } from './partition.ts';
 import { activeSectors, type Deadline, type Miner, type Partition, withDeadline } from './state.ts';
@@ -32,9 +32,8 @@ export async function submitWindowedPost(
 		exitCode.illegalState,
 		`proving period ${current.periodStart} not yet open at ${context.epoch}`,
 	);
-	ensure(
+	ensureArgument(
 		params.deadline === current.index,
-		exitCode.illegalArgument,
 		`invalid deadline ${params.deadline} at epoch ${context.epoch}, expected ${current.index}`,
 	);
 	checkCommitment(context, params, current.challenge);
@@ -44,7 +43,7 @@ export async function submitWindowedPost(
 		recordProven(before, params),
 	);
 	const good = unionOf(proven.touched.map(activeSectors));
-	ensure(good.size > 0, exitCode.illegalArgument, 'cannot prove partitions with no active sectors');
+	ensureArgument(good.size > 0, 'cannot prove partitions with no active sectors');
 	if (proven.recovered) {
 		const verification = await verifyWindowPost(context, miner, current.challenge, good, proof);
 		if (!verification.ok) throw invalidPost(verification.detail);
@@ -59,64 +58,48 @@ export async function submitWindowedPost(
 function checkProofs(context: CallContext, miner: Miner, params: SubmitWindowedPoStParams): Uint8Array {
 	const { policy } = context;
 	const [proof] = params.proofs;
-	ensure(
+	ensureArgument(
 		proof !== undefined && params.proofs.length === 1,
-		exitCode.illegalArgument,
 		`expected exactly one proof, got ${params.proofs.length}`,
 	);
-	ensure(
-		proof.type >= 10 && proof.type <= 14,
-		exitCode.illegalArgument,
-		`proof type Invalid(${proof.type}) not allowed`,
-	);
-	ensure(
+	ensureArgument(proof.type >= 10 && proof.type <= 14, `proof type Invalid(${proof.type}) not allowed`);
+	ensureArgument(
 		params.deadline < policy.periodDeadlines,
-		exitCode.illegalArgument,
 		`invalid deadline ${params.deadline} of ${policy.periodDeadlines}`,
 	);
-	ensure(
+	ensureArgument(
 		params.commitRandomness.length <= RANDOMNESS_HEX,
-		exitCode.illegalArgument,
 		`expected at most 32 bytes of randomness, got ${params.commitRandomness.length / 2}`,
 	);
 	requireControl(context, miner);
-	ensure(
+	ensureArgument(
 		proof.type === miner.proofType,
-		exitCode.illegalArgument,
 		`expected proof of type ${proofName(miner.proofType)}, got ${proofName(proof.type)}`,
 	);
 	const maxBytes = PROOF_BYTES * params.partitions.length;
-	ensure(
-		proof.bytes.length <= maxBytes,
-		exitCode.illegalArgument,
-		`expected proof to be smaller than ${maxBytes} bytes`,
-	);
+	ensureArgument(proof.bytes.length <= maxBytes, `expected proof to be smaller than ${maxBytes} bytes`);
 	const partitionsMax = Math.min(
 		Math.floor(policy.addressedSectorsMax / miner.partitionSectors),
 		policy.postedPartitionsMax,
 	);
-	ensure(
+	ensureArgument(
 		params.partitions.length <= partitionsMax,
-		exitCode.illegalArgument,
 		`too many partitions ${params.partitions.length}, limit ${partitionsMax}`,
 	);
 	return proof.bytes;
 }
 
 function checkCommitment(context: CallContext, params: SubmitWindowedPoStParams, challenge: number): void {
-	ensure(
+	ensureArgument(
 		params.commitEpoch >= challenge,
-		exitCode.illegalArgument,
 		`expected chain commit epoch ${params.commitEpoch} to be after ${challenge}`,
 	);
-	ensure(
+	ensureArgument(
 		params.commitEpoch < context.epoch,
-		exitCode.illegalArgument,
 		`chain commit epoch ${params.commitEpoch} must be less than the current epoch ${context.epoch}`,
 	);
-	ensure(
+	ensureArgument(
 		params.commitRandomness === context.commitRandomness(params.commitEpoch),
-		exitCode.illegalArgument,
 		'post commit randomness mismatched',
 	);
 }
@@ -131,9 +114,9 @@ interface Proven {
 /** An already proven partition fails the whole message. */
 function recordProven(deadline: Deadline, { partitions }: SubmitWindowedPoStParams): Proven {
 	const indexes = Bitfield.of(partitions.map(({ index }) => index));
-	ensure(indexes.size === partitions.length, exitCode.illegalArgument, 'duplicate partitions proven');
+	ensureArgument(indexes.size === partitions.length, 'duplicate partitions proven');
 	const already = deadline.posted.intersect(indexes);
-	ensure(already.size === 0, exitCode.illegalArgument, `partition already proven: ${rustBitfield(already)}`);
+	ensureArgument(already.size === 0, `partition already proven: ${rustBitfield(already)}`);
 	let next = deadline;
 	let recovered = false;
 	const touched = partitions.map(({ index, skipped }) => {

@@ -149,7 +149,7 @@ export class Chain {
 			// A deferred message also defers its sender's later nonces.
 			if (deferredSenders.has(signed.message.from)) continue;
 			try {
-				const applied = await applyMessage(context, world, signed.message, { baseFee, cid });
+				const applied = await applyMessage(context, world, signed.message, baseFee);
 				world = applied.world;
 				if (applied.event !== undefined) events.push(applied.event);
 				executed.push({ signed, cid, receipt: applied.receipt });

@@ -81,8 +81,7 @@ export class MessagePool {
 	 */
 	add(signed: SignedMessage, world: StateTree): CidText {
 		const { message } = signed;
-		const account = resolve(world, message.from);
-		if (account === undefined) throw new RpcError(`resolution lookup failed (${message.from}): actor not found`);
+		const account = loadSender(world, message.from);
 		if (message.nonce < account.nonce) {
 			throw new RpcError(`minimum expected nonce is ${account.nonce}, got ${message.nonce}: message nonce too low`);
 		}
@@ -128,6 +127,13 @@ export class MessagePool {
 		}
 		return false;
 	}
+}
+
+/** Throws `RpcError`. */
+export function loadSender(world: StateTree, address: string): Account {
+	const account = resolve(world, address);
+	if (account === undefined) throw new RpcError(`resolution lookup failed (${address}): actor not found`);
+	return account;
 }
 
 function byNonce(messages: ReadonlyMap<number, PendingMessage> | undefined): readonly PendingMessage[] {

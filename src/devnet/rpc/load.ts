@@ -1,5 +1,6 @@
 /** Loads the tipset, actor or miner that a call names. Error texts match Lotus's. */
 import type { TipSetKey } from '../../domain/chain.ts';
+import type { CidText } from '../../domain/ids.ts';
 import { findMiner, resolve } from '../actor/apply.ts';
 import type { Account, Miner } from '../actor/state.ts';
 import type { TipSetNode } from '../chain/tipset.ts';
@@ -9,27 +10,18 @@ import { RpcError } from '../rpc-error.ts';
 /** The empty key is the head. */
 export function loadTipSet(node: FullNode, key: TipSetKey, prefix = `loading tipset {${key.join(',')}}`): TipSetNode {
 	if (key.length === 0) return node.chain.head;
-	const found = findTipSet(node, key);
-	if (typeof found === 'string') throw new RpcError(prefix === '' ? found : `${prefix}: ${found}`);
-	return found;
+	const failure = (text: string): RpcError => new RpcError(prefix === '' ? text : `${prefix}: ${text}`);
+	const missing = key.find((cid) => node.chain.byCid(cid) === undefined);
+	if (missing !== undefined) throw failure(`get block ${missing}: ipld: could not find ${missing}`);
+	// Every tipset has one block, so a key with several CIDs never matches.
+	if (key.length > 1) throw failure('blocks of the tipset have different heights');
+	return node.chain.byCid(key[0] as CidText) as TipSetNode;
 }
 
 /** For methods that reject the empty tipset key. */
 export function loadNamedTipSet(node: FullNode, key: TipSetKey, prefix: string): TipSetNode {
 	if (key.length === 0) throw new RpcError(`${prefix}: NewTipSet called with zero length array of blocks`);
 	return loadTipSet(node, key, prefix);
-}
-
-/**
- * Returns the tipset or the text of the error. Every tipset has one block, so a key with several CIDs never matches.
- */
-function findTipSet(node: FullNode, key: TipSetKey): TipSetNode | string {
-	for (const cid of key) {
-		if (node.chain.byCid(cid) === undefined) return `get block ${cid}: ipld: could not find ${cid}`;
-	}
-	const [cid] = key;
-	const found = key.length === 1 && cid !== undefined ? node.chain.byCid(cid) : undefined;
-	return found ?? 'blocks of the tipset have different heights';
 }
 
 export function loadMiner(at: TipSetNode, address: string): Miner {
@@ -42,12 +34,7 @@ export function loadMiner(at: TipSetNode, address: string): Miner {
 	throw new RpcError('failed to load miner actor: actor not found');
 }
 
-export type LoadedActor =
-	{ readonly kind: 'account'; readonly account: Account } | { readonly kind: 'miner'; readonly miner: Miner };
-
-export function findActor(at: TipSetNode, address: string): LoadedActor | undefined {
-	const miner = findMiner(at.before, address);
-	if (miner !== undefined) return { kind: 'miner', miner };
-	const account = resolve(at.before, address);
-	return account === undefined ? undefined : { kind: 'account', account };
+/** Only an account has a `key`. */
+export function findActor(at: TipSetNode, address: string): Miner | Account | undefined {
+	return findMiner(at.before, address) ?? resolve(at.before, address);
 }

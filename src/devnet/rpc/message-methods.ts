@@ -1,4 +1,6 @@
 /** RPC methods for gas, the wallet, the mpool and message lookup. */
+
+import { addAbortListener } from 'node:events';
 import { cidToJson, tipSetKeyToJson } from '../../codec/chain/lotus-json.ts';
 import { messageCid } from '../../codec/chain/message.ts';
 import { setBounded } from '../../domain/bounded-map.ts';
@@ -9,7 +11,7 @@ import { BLOCK_GAS_LIMIT } from '../chain/base-fee.ts';
 import type { FullNode } from '../full-node.ts';
 import { estimateFeeCap, estimateGas, estimatePremium, tryNext } from '../mpool/estimate.ts';
 import { type Lookup, searchMessage } from '../mpool/lookup.ts';
-import { type MessagePool, requiredFunds } from '../mpool/mpool.ts';
+import { loadSender, type MessagePool, requiredFunds } from '../mpool/mpool.ts';
 import { RpcError, wrapped } from '../rpc-error.ts';
 import { findActor, loadTipSet } from './load.ts';
 import { type Caller, type MethodTable, method } from './method.ts';
@@ -70,11 +72,7 @@ function poolMethods(node: FullNode, pool: () => MessagePool): MethodTable {
 				.pending()
 				.map(({ signed }) => namedSignedToJson(signed));
 		}),
-		MpoolGetNonce: method('read', [address], ([sender]) => {
-			const account = resolve(node.chain.head.after, sender);
-			if (account === undefined) throw new RpcError(`resolution lookup failed (${sender}): actor not found`);
-			return pool().nextNonce(account);
-		}),
+		MpoolGetNonce: method('read', [address], ([sender]) => pool().nextNonce(loadSender(node.chain.head.after, sender))),
 		MpoolPush: method('write', [signedMessage], async ([signed]) => cidToJson(await node.push(signed, pool()))),
 		MpoolPushMessage: method('sign', [message, sendSpec], async ([wanted, spec]) => {
 			// Lotus knows a request ID only once its push has succeeded (`node/impl/full/mpool.go:166,228`).
@@ -102,8 +100,7 @@ async function pushMessage(
 	} catch (error) {
 		throw wrapped('GasEstimateMessageGas error', error);
 	}
-	const account = resolve(node.chain.head.after, from);
-	if (account === undefined) throw new RpcError(`resolution lookup failed (${from}): actor not found`);
+	const account = loadSender(node.chain.head.after, from);
 	const required = requiredFunds(filled) + filled.value;
 	if (account.balance < required) throw new RpcError(`mpool push: not enough funds: ${account.balance} < ${required}`);
 	// No nonce is assigned twice, even if the mpool lost its message (Lotus `chain/messagesigner/messagesigner.go:164`).
@@ -144,7 +141,7 @@ function lookupMethods(node: FullNode): MethodTable {
 }
 
 /** Resolves when the message is `confidence` epochs deep. Rejects if its nonce is taken or the caller disconnects. */
-function waitMessage(
+async function waitMessage(
 	node: FullNode,
 	known: SignedMessage,
 	wanted: CidText,
@@ -162,24 +159,15 @@ function waitMessage(
 		}
 	};
 	const stop = node.onHeads(look);
-	const gone = (): void => reject(new RpcError('the caller disconnected'));
-	signal.addEventListener('abort', gone, { once: true });
-	if (signal.aborted) gone();
+	using _ = addAbortListener(signal, () => reject(new RpcError('the caller disconnected')));
 	look();
-	return promise.finally(() => {
-		stop();
-		signal.removeEventListener('abort', gone);
-	});
+	return await promise.finally(stop);
 }
 
 function walletMethods(node: FullNode): MethodTable {
 	return {
 		WalletHas: method('write', [address], ([wanted]) => node.holdsKey(wanted)),
-		WalletBalance: method('read', [address], ([wanted]) => {
-			const actor = findActor(node.chain.head, wanted);
-			if (actor === undefined) return '0';
-			return (actor.kind === 'miner' ? actor.miner.balance : actor.account.balance).toString();
-		}),
+		WalletBalance: method('read', [address], ([wanted]) => String(findActor(node.chain.head, wanted)?.balance ?? 0)),
 		WalletSignMessage: method('sign', [address, message], ([signer, wanted]) =>
 			namedSignedToJson(node.sign(signer, wanted)),
 		),

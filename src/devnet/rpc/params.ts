@@ -83,13 +83,7 @@ export const address: Decoder<string> = {
 	},
 };
 
-export const addresses: Decoder<readonly string[]> = {
-	goType: '[]address.Address',
-	read(value) {
-		if (!Array.isArray(value)) throw cannot(value, '[]address.Address');
-		return value.map(address.read);
-	},
-};
+export const addresses: Decoder<readonly string[]> = list('[]address.Address', address.read);
 
 export const cid: Decoder<CidText> = {
 	goType: 'cid.Cid',
@@ -120,13 +114,9 @@ export const boolean: Decoder<boolean> = {
 
 export const string: Decoder<string> = { goType: 'string', read: (value) => expectString(value, 'string') };
 
-export const strings: Decoder<readonly string[]> = {
-	goType: '[]auth.Permission',
-	read(value) {
-		if (!Array.isArray(value)) throw cannot(value, '[]auth.Permission');
-		return value.map((entry) => expectString(entry, 'auth.Permission'));
-	},
-};
+export const strings: Decoder<readonly string[]> = list('[]auth.Permission', (entry) =>
+	expectString(entry, 'auth.Permission'),
+);
 
 export const bytes: Decoder<Uint8Array> = { goType: '[]uint8', read: (value) => readBytes(value, 'bytes') };
 
@@ -171,6 +161,14 @@ export const optionalTokens: Decoder<bigint | undefined> = {
 function parseTokens(text: string): bigint {
 	if (!/^\d{1,80}$/.test(text)) throw new GoError('failed to parse bigint string');
 	return BigInt(text);
+}
+
+function list<T>(goType: string, readEntry: (entry: unknown) => T): Decoder<readonly T[]> {
+	const read = (value: unknown): T[] => {
+		if (!Array.isArray(value)) throw cannot(value, goType);
+		return value.map(readEntry);
+	};
+	return { goType, read };
 }
 
 function integer(goType: string, min: number): Decoder<number> {

@@ -2,16 +2,18 @@
  * Serves HTTP and WebSocket on `/rpc/v1` and `/rpc/v0`. The token is in the Authorization header or in `?token=`. An
  * invalid token gets an empty 401. A request without a token has read permission.
  */
+
+import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { PosterError } from '../../domain/errors.ts';
+import { readAll } from '../../miner-protocols/input.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { FullNode } from '../full-node.ts';
 import type { Gate } from '../gate.ts';
-import { RpcError } from '../rpc-error.ts';
 import type { Tokens } from './auth.ts';
 import { Dispatcher } from './dispatch.ts';
 import type { MethodTable } from './method.ts';
@@ -71,21 +73,15 @@ export class RpcServer {
 	}
 
 	/** Resolves to the port; rejects `devnet-listen`. */
-	listen(host: string, port: number): Promise<number> {
-		const { promise, resolve, reject } = Promise.withResolvers<number>();
-		this.#http.once('error', (cause) =>
-			reject(
-				new PosterError('devnet-listen', `cannot listen on ${host}:${port}: ${cause.message}`, {
-					cause,
-					advice: 'Choose another --port, 0 for any free one, or a --host that is an address of this machine.',
-				}),
-			),
-		);
-		this.#http.listen(port, host, () => {
-			this.#schedulePing();
-			resolve((this.#http.address() as AddressInfo).port);
+	async listen(host: string, port: number): Promise<number> {
+		await once(this.#http.listen(port, host), 'listening').catch((cause: Error) => {
+			throw new PosterError('devnet-listen', `cannot listen on ${host}:${port}: ${cause.message}`, {
+				cause,
+				advice: 'Choose another --port, 0 for any free one, or a --host that is an address of this machine.',
+			});
 		});
-		return promise;
+		this.#schedulePing();
+		return (this.#http.address() as AddressInfo).port;
 	}
 
 	/** Drops every connection, as a full node that is shut down does. */
@@ -122,7 +118,8 @@ export class RpcServer {
 		const gone = new AbortController();
 		response.on('close', () => gone.abort());
 		try {
-			const answer = await this.answer(request, () => readBody(request), gone.signal);
+			const read = async () => (await readAll(request, DEVNET_REQUEST_BYTES))?.toString();
+			const answer = await this.answer(request, read, gone.signal);
 			const type = answer === NOT_FOUND ? 'text/plain' : 'application/json';
 			response.writeHead(answer.status, answer.body === '' ? {} : { 'Content-Type': type }).end(answer.body);
 		} catch (error) {
@@ -161,17 +158,4 @@ export class RpcServer {
 			this.#schedulePing();
 		});
 	}
-}
-
-/** Returns undefined if the body exceeds the size limit. */
-async function readBody(request: IncomingMessage): Promise<string | undefined> {
-	const chunks: Buffer[] = [];
-	let bytes = 0;
-	for await (const chunk of request) {
-		if (!(chunk instanceof Buffer)) throw new RpcError('a body is read as bytes');
-		bytes += chunk.length;
-		if (bytes > DEVNET_REQUEST_BYTES) return undefined;
-		chunks.push(chunk);
-	}
-	return Buffer.concat(chunks).toString();
 }

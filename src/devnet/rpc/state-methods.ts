@@ -9,17 +9,10 @@ import { writeBytes } from '../../codec/json-read.ts';
 import { type Bitfield, unionOf } from '../../domain/bitfield.ts';
 import { cidText } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
+import { findMiner } from '../actor/apply.ts';
 import { StateBlocks } from '../actor/blocks.ts';
 import { findSector, type SealedSector, type SectorTable } from '../actor/sector-table.ts';
-import {
-	activeSectors,
-	type Deadline,
-	liveSectors,
-	type Miner,
-	type Partition,
-	powerSectors,
-	rawPower,
-} from '../actor/state.ts';
+import { activeSectors, liveSectors, type Miner, type Partition, powerSectors, rawPower } from '../actor/state.ts';
 import { listCid } from '../chain/block.ts';
 import { beaconEntry, digestOf, draw, drawTag } from '../chain/randomness.ts';
 import type { TipSetNode } from '../chain/tipset.ts';
@@ -27,6 +20,7 @@ import { deadlineInfo, nextNotElapsed } from '../deadlines.ts';
 import type { FullNode } from '../full-node.ts';
 import { RpcError } from '../rpc-error.ts';
 import { findActor, loadMiner, loadNamedTipSet, loadTipSet } from './load.ts';
+import type { RpcMethod } from './method.ts';
 import { type MethodTable, method } from './method.ts';
 import { address, bitfield, chainEpoch, cid, tipSetKey, uint64 } from './params.ts';
 import { beaconToJson, deadlineToJson, minerInfoToJson, sectorToJson } from './to-json.ts';
@@ -55,32 +49,21 @@ function minerMethods(node: FullNode): MethodTable {
 			const { policy } = node.chain;
 			return deadlineInfoToJson(nextNotElapsed(policy, deadlineInfo(policy, periodStart, currentDeadline, at.height)));
 		}),
-		StateMinerDeadlines: method('read', [address, tipSetKey], ([addr, key]) =>
-			loadMiner(loadTipSet(node, key), addr).deadlines.map(deadlineToJson),
-		),
+		StateMinerDeadlines: minerRead(node, ({ deadlines }) => deadlines.map(deadlineToJson)),
 		StateMinerPartitions: method('read', [address, uint64, tipSetKey], ([addr, index, key]) => {
 			const { deadlines } = loadMiner(loadTipSet(node, key), addr);
 			const deadline = deadlines[index];
 			if (deadline === undefined) throw new RpcError(`failed to load the deadline: invalid deadline ${index}`);
 			return deadline.partitions.length === 0 ? null : deadline.partitions.map(describePartition);
 		}),
-		StateMinerFaults: method('read', [address, tipSetKey], ([addr, key]) =>
-			bitfieldToJson(unionOf(allPartitions(loadMiner(loadTipSet(node, key), addr)).map(({ faults }) => faults))),
-		),
-		StateMinerRecoveries: method('read', [address, tipSetKey], ([addr, key]) =>
-			bitfieldToJson(
-				unionOf(allPartitions(loadMiner(loadTipSet(node, key), addr)).map(({ recoveries }) => recoveries)),
-			),
-		),
+		StateMinerFaults: minerRead(node, (miner) => bitfieldToJson(sectorsIn(miner, ({ faults }) => faults))),
+		StateMinerRecoveries: minerRead(node, (miner) => bitfieldToJson(sectorsIn(miner, ({ recoveries }) => recoveries))),
 		StateMinerPower: method('read', [address, tipSetKey], ([addr, key]) => {
 			const at = loadTipSet(node, key);
 			const power = (raw: bigint) => ({ RawBytePower: raw.toString(), QualityAdjPower: raw.toString() });
 			return { MinerPower: power(rawPower(loadMiner(at, addr))), TotalPower: power(totalPower(at)), HasMinPower: true };
 		}),
-		StateMinerAvailableBalance: method('read', [address, tipSetKey], ([addr, key]) => {
-			const { balance, feeDebt } = loadMiner(loadTipSet(node, key), addr);
-			return (balance - feeDebt).toString();
-		}),
+		StateMinerAvailableBalance: minerRead(node, ({ balance, feeDebt }) => (balance - feeDebt).toString()),
 		MinerGetBaseInfo: method('read', [address, chainEpoch, tipSetKey], ([addr, epoch, key]) =>
 			baseInfo(node, loadNamedTipSet(node, key, 'failed to load tipset for mining base'), addr, epoch),
 		),
@@ -91,12 +74,9 @@ function sectorMethods(node: FullNode): MethodTable {
 	return {
 		StateMinerSectors: method('read', [address, bitfield, tipSetKey], ([addr, wanted, key]) => {
 			const miner = loadMiner(loadTipSet(node, key), addr);
-			return listSectors(miner, wanted ?? unionOf(allPartitions(miner).map(({ sectors }) => sectors)));
+			return listSectors(miner, wanted ?? sectorsIn(miner, ({ sectors }) => sectors));
 		}),
-		StateMinerActiveSectors: method('read', [address, tipSetKey], ([addr, key]) => {
-			const miner = loadMiner(loadTipSet(node, key), addr);
-			return listSectors(miner, unionOf(allPartitions(miner).map(activeSectors)));
-		}),
+		StateMinerActiveSectors: minerRead(node, (miner) => listSectors(miner, sectorsIn(miner, activeSectors))),
 		StateSectorGetInfo: method('read', [address, uint64, tipSetKey], ([addr, number, key]) => {
 			const sector = findSector(loadMiner(loadTipSet(node, key), addr).sectors, number);
 			return sector === undefined ? null : sectorToJson(sector);
@@ -129,26 +109,24 @@ function accountMethods(node: FullNode): MethodTable {
 		StateGetActor: method('read', [address, tipSetKey], ([addr, key]) => {
 			const actor = findActor(loadTipSet(node, key), addr);
 			if (actor === undefined) throw new RpcError('actor not found');
-			const { id, balance } = actor.kind === 'miner' ? actor.miner : actor.account;
-			const nonce = actor.kind === 'miner' ? 0 : actor.account.nonce;
-			const head = actor.kind === 'miner' ? blocks.put(actor.miner) : listCid([id]);
+			const isAccount = 'key' in actor;
 			return {
-				Code: cidToJson(CODE[actor.kind]),
-				Head: cidToJson(head),
-				Nonce: nonce,
-				Balance: balance.toString(),
+				Code: cidToJson(isAccount ? CODE.account : CODE.miner),
+				Head: cidToJson(isAccount ? listCid([actor.id]) : blocks.put(actor)),
+				Nonce: isAccount ? actor.nonce : 0,
+				Balance: actor.balance.toString(),
 				DelegatedAddress: null,
 			};
 		}),
 		StateAccountKey: method('read', [address, tipSetKey], ([addr, key]) => {
 			const actor = findActor(loadTipSet(node, key), addr);
 			if (actor === undefined) throw new RpcError(`failed to find actor: ${addr}`);
-			if (actor.kind === 'account') return actor.account.key;
+			if ('key' in actor) return actor.key;
 			throw new RpcError(`failed to get account actor state for ${addr}: actor code is not account: storageminer`);
 		}),
 		StateLookupID: method('read', [address, tipSetKey], ([addr, key]) => {
 			const actor = findActor(loadTipSet(node, key), addr);
-			if (actor !== undefined) return `f0${actor.kind === 'miner' ? actor.miner.id : actor.account.id}`;
+			if (actor !== undefined) return `f0${actor.id}`;
 			throw new RpcError(`resolution lookup failed (${addr}): resolve address ${addr}: actor not found`);
 		}),
 	};
@@ -166,9 +144,8 @@ function describePartition(partition: Partition): object {
 
 /** Returns the mining base. Leader election is not simulated. */
 function baseInfo(node: FullNode, at: TipSetNode, addr: string, epoch: number): object | null {
-	const actor = findActor(at, addr);
-	if (actor?.kind !== 'miner') throw new RpcError('loading miner in current state: actor not found');
-	const { miner } = actor;
+	const miner = findMiner(at.before, addr);
+	if (miner === undefined) throw new RpcError('loading miner in current state: actor not found');
 	if (powerSectors(miner) === 0) return null;
 	if (epoch > at.height + limits.devnetEpochsPerCall) throw new RpcError('cannot draw randomness from the future');
 	const entries = [];
@@ -195,7 +172,7 @@ function baseInfo(node: FullNode, at: TipSetNode, addr: string, epoch: number): 
 
 /** Draws one active sector for WinningPoSt. */
 function winningSector(miner: Miner, beacon: Uint8Array, epoch: number): SealedSector {
-	const active = [...unionOf(allPartitions(miner).map(activeSectors))];
+	const active = [...sectorsIn(miner, activeSectors)];
 	const entropy = encodeCbor(addressBytes(parseAddress(`f0${miner.id}`)));
 	const drawn = Buffer.from(hexToBytes(draw(drawTag.winningPost, digestOf(beacon), epoch, entropy)));
 	const index = Number(drawn.readBigUInt64LE() % BigInt(active.length));
@@ -206,8 +183,14 @@ function totalPower({ before }: TipSetNode): bigint {
 	return [...before.miners.values()].reduce((sum, miner) => sum + rawPower(miner), 0n);
 }
 
-function allPartitions({ deadlines }: Miner): readonly Partition[] {
-	return deadlines.flatMap((deadline: Deadline) => deadline.partitions);
+/** A method that takes only a miner and a tipset. */
+function minerRead(node: FullNode, read: (miner: Miner) => unknown): RpcMethod {
+	return method('read', [address, tipSetKey], ([addr, key]) => read(loadMiner(loadTipSet(node, key), addr)));
+}
+
+/** The union of one set from each of the miner's partitions. */
+function sectorsIn({ deadlines }: Miner, setOf: (partition: Partition) => Bitfield): Bitfield {
+	return unionOf(deadlines.flatMap(({ partitions }) => partitions.map(setOf)));
 }
 
 function sectorOf(sectors: SectorTable, number: number): SealedSector {
