@@ -33,9 +33,7 @@ import { hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { IncludedGas, IncludedMessage, Message, SignedMessage } from '../../domain/message.ts';
 import type { FullNodeProgram } from '../../domain/setup.ts';
-import type { Clock } from '../../ports/clock.ts';
-import type { Log } from '../../ports/log.ts';
-import type { Metrics } from '../../ports/metrics.ts';
+import type { Telemetry } from '../../ports/telemetry.ts';
 import { ask, BRIEF_CALL_MS, type ChainRequest } from './calls/ask.ts';
 import type { Purpose } from './calls/call-queue.ts';
 import type { Fault, FullNodeHealth } from './calls/health.ts';
@@ -61,10 +59,7 @@ import type { StateSource } from './state-cache.ts';
 const WINNING_POST_CHALLENGE_SEED = 3;
 const POST_CHAIN_COMMIT = 9;
 
-export interface LotusChainComponents {
-	readonly clock: Clock;
-	readonly log: Log;
-	readonly metrics: Metrics;
+export interface LotusChainComponents extends Telemetry {
 	/** @default SOCKETS */
 	readonly http?: ChainHttp;
 	readonly decoder?: BulkDecoder;

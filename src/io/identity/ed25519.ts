@@ -40,10 +40,9 @@ export function publicKeyOf(id: string): Uint8Array | undefined {
 function decodeBase58(text: string): Uint8Array | undefined {
 	try {
 		return base58btc.decode(`z${text}`);
-	} catch (error) {
+	} catch {
 		// The decoder fails only on a character outside its alphabet.
-		if (error instanceof Error) return undefined;
-		throw error;
+		return undefined;
 	}
 }
 

@@ -1,12 +1,10 @@
 /** Builds the mesh, streams and directory ports on one libp2p node. */
 import type { PosterError } from '../../domain/errors.ts';
 import { type NodeId, nodeId } from '../../domain/ids.ts';
-import type { Clock } from '../../ports/clock.ts';
 import type { Directory } from '../../ports/directory.ts';
-import type { Log } from '../../ports/log.ts';
 import type { Mesh } from '../../ports/mesh.ts';
-import type { Metrics } from '../../ports/metrics.ts';
 import type { Streams } from '../../ports/streams.ts';
+import type { Telemetry } from '../../ports/telemetry.ts';
 import { AddressBook, type AddressFile } from './connections/address-book.ts';
 import { parseAddress } from './connections/addresses.ts';
 import { CloneWatch } from './connections/clone-watch.ts';
@@ -27,12 +25,6 @@ import { Violations } from './limits/violations.ts';
 import { YamuxGuard } from './limits/yamux-guard.ts';
 import { StreamServer } from './streams/stream-server.ts';
 import { Libp2pStreams } from './streams/streams.ts';
-
-export interface Libp2pMeshComponents {
-	readonly log: Log;
-	readonly metrics: Metrics;
-	readonly clock: Clock;
-}
 
 export interface Libp2pMeshOptions extends NodeOptions {
 	/** Multiaddrs of the members to dial first, with or without `/p2p/ID`. */
@@ -63,10 +55,7 @@ export interface Libp2pMeshParts {
  * The node listens and dials only after `mesh.start()`. Protocols can be registered on `streams` before that. Rejects
  * with `mesh-bad-key` or `mesh-bad-address`.
  */
-export async function createLibp2pMesh(
-	components: Libp2pMeshComponents,
-	options: Libp2pMeshOptions,
-): Promise<Libp2pMeshParts> {
+export async function createLibp2pMesh(components: Telemetry, options: Libp2pMeshOptions): Promise<Libp2pMeshParts> {
 	const { listen, announce = [], bootstrap = [] } = options;
 	for (const address of [...listen, ...announce, ...bootstrap]) parseAddress(address);
 

@@ -18,9 +18,7 @@ import type { MeshKey } from '../../codec/mesh/mesh-key.ts';
 import { assert, PosterError } from '../../domain/errors.ts';
 import { nodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { Clock } from '../../ports/clock.ts';
-import type { Log } from '../../ports/log.ts';
-import type { Metrics } from '../../ports/metrics.ts';
+import type { Telemetry } from '../../ports/telemetry.ts';
 import type { CloneWatch } from './connections/clone-watch.ts';
 import { timeUpgrades, watchUpgrades } from './connections/connection-guard.ts';
 import type { Guests } from './connections/guests.ts';
@@ -68,11 +66,8 @@ export interface NodeOptions extends MeshKey {
 	readonly dht?: boolean;
 }
 
-export interface NodeComponents {
+export interface NodeComponents extends Telemetry {
 	readonly key: Ed25519PrivateKey;
-	readonly clock: Clock;
-	readonly log: Log;
-	readonly metrics: Metrics;
 	readonly membership: Membership;
 	readonly guests: Guests;
 	readonly violations: Violations;

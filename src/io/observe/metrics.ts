@@ -81,13 +81,11 @@ export class PrometheusMetrics implements NodeMetrics {
 		name: MetricName,
 		make: (config: { name: string; help: string; labelNames: string[]; registers: Registry[] }) => T,
 	): Family<T> {
-		const known = families.get(name);
-		if (known !== undefined) return known;
-		const { help, labels } = METRICS[name];
-		const metric = make({ name, help, labelNames: Object.keys(labels), registers: [this.registry] });
-		const family = { metric, series: new Set<string>() };
-		families.set(name, family);
-		return family;
+		return families.getOrInsertComputed(name, () => {
+			const { help, labels } = METRICS[name];
+			const metric = make({ name, help, labelNames: Object.keys(labels), registers: [this.registry] });
+			return { metric, series: new Set() };
+		});
 	}
 }
 

@@ -33,7 +33,7 @@ export async function fetchOnStart(
 ): Promise<readonly FetchedFile[]> {
 	const { params, testParameters, sources } = options.config.proofs;
 	const clock = createClock();
-	const stack = new AsyncDisposableStack();
+	await using stack = new AsyncDisposableStack();
 	try {
 		// Only members have a mesh's test parameters.
 		const sourceNames = testParameters === undefined ? sources : [MESH_SOURCE];
@@ -66,8 +66,6 @@ export async function fetchOnStart(
 			advice:
 				'Start a member that has the file, or run `poster-node params fetch --source URL_OR_DIR`. Then start this node again.',
 		});
-	} finally {
-		await stack.disposeAsync();
 	}
 }
 

@@ -14,11 +14,11 @@ import { monitorLoop } from '../../io/observe/loop-delay.ts';
 import { createMetrics, type NodeMetrics } from '../../io/observe/metrics.ts';
 import { systemRandom } from '../../io/observe/random.ts';
 import { listen } from '../../miner-protocols/listener.ts';
-import type { Clock } from '../../ports/clock.ts';
 import type { Http } from '../../ports/http.ts';
 import type { Machine } from '../../ports/machine.ts';
 import type { Random } from '../../ports/random.ts';
 import type { Store } from '../../ports/store.ts';
+import type { Telemetry } from '../../ports/telemetry.ts';
 import type { StartOptions } from '../base/config/reload/start-options.ts';
 import { addressFile } from '../base/home/address-file.ts';
 import { lockHome } from '../base/home/lock.ts';
@@ -34,8 +34,7 @@ import { type OpenedWorkers, openWorkers } from './open-workers.ts';
 
 const STDERR = 2;
 
-interface Telemetry {
-	readonly clock: Clock;
+interface NodeTelemetry extends Telemetry {
 	readonly log: NodeLog;
 	readonly metrics: NodeMetrics;
 }
@@ -62,7 +61,7 @@ const HOST: Host = {
 	monitorLoop,
 };
 
-export interface Services extends Host, Telemetry, OpenedWorkers, OpenedFullNode, OpenedNetwork {
+export interface Services extends Host, NodeTelemetry, OpenedWorkers, OpenedFullNode, OpenedNetwork {
 	readonly store: Store;
 	readonly manifestStore: ManifestStore;
 	readonly quarantine: Quarantine;
@@ -103,7 +102,7 @@ export async function openServices(
 async function openNetwork(
 	{ home, config: { network }, bootstrap }: StartOptions,
 	roster: Roster,
-	telemetry: Telemetry,
+	telemetry: NodeTelemetry,
 	stack: AsyncDisposableStack,
 ): Promise<OpenedNetwork> {
 	const cloned = Promise.withResolvers<PosterError>();

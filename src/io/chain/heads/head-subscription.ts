@@ -6,6 +6,8 @@
  * `xrpc.ch.val`, and ends the channel with `xrpc.ch.close`. Two timers watch it: the liveness timer finds a dead
  * connection, and the stall timer finds a live one on which the head no longer changes.
  */
+
+import { addAbortListener } from 'node:events';
 import { WebSocket } from 'ws';
 import { headChangesFromJson } from '../../../codec/chain/lotus-json-state.ts';
 import type { HeadChange } from '../../../domain/chain.ts';
@@ -33,12 +35,10 @@ export async function* subscribeHeads(
 ): AsyncGenerator<readonly HeadChange[]> {
 	if (signal.aborted) return;
 	const subscription = new Subscription(clock, endpoint, silenceMs);
-	const abort = (): void => subscription.end(undefined);
-	signal.addEventListener('abort', abort, { once: true });
+	using _ = addAbortListener(signal, () => subscription.end(undefined));
 	try {
 		yield* subscription.frames();
 	} finally {
-		signal.removeEventListener('abort', abort);
 		subscription.end(undefined);
 	}
 }

@@ -12,10 +12,8 @@ import { raceSignal } from 'race-signal';
 import type { HeadChange, TipSet } from '../../../domain/chain.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Clock } from '../../../ports/clock.ts';
 import { LastingError } from '../../../ports/lasting-error.ts';
-import type { Log } from '../../../ports/log.ts';
-import type { Metrics } from '../../../ports/metrics.ts';
+import type { Telemetry } from '../../../ports/telemetry.ts';
 import type { RpcEndpoint } from '../calls/rpc-endpoint.ts';
 import type { Failover } from '../routing/failover.ts';
 import { isMissingMethod, mayFailOver, timedOut } from '../rpc/errors.ts';
@@ -38,10 +36,7 @@ const HEAD_POLL_MAX_MS = 1_000;
 /** Time spent polling before WebSocket is tried again. */
 export const HEAD_POLL_PHASE_MS = 60_000;
 
-export interface HeadsComponents {
-	readonly clock: Clock;
-	readonly log: Log;
-	readonly metrics: Metrics;
+export interface HeadsComponents extends Telemetry {
 	readonly failover: Failover;
 	readonly head: () => Promise<TipSet>;
 	readonly forkChoice: ForkChoice;
@@ -93,7 +88,7 @@ export async function* followHeads(
 			metrics.count('poster_chain_head_subscriptions_lost_total', { reason: error.code });
 			outageLog.failed(error, { url: endpoint.url });
 			if (mayFailOver(error)) failover.leave(endpoint);
-			await pause(clock, Math.min(HEAD_RETRY_MS * 2 ** failures, HEAD_RETRY_MAX_MS), signal);
+			await clock.sleep(Math.min(HEAD_RETRY_MS * 2 ** failures, HEAD_RETRY_MAX_MS), signal).catch(() => undefined);
 			failures++;
 			// If heads were arriving and then stopped, the whole chain may have stalled, so keep the configured order.
 			candidates = received > 1 ? failover.endpoints : failover.fromCurrent;
@@ -147,30 +142,18 @@ async function* pollHeads(
 		const tipSet = await raceSignal(head(), signal);
 		const { last } = polled;
 		// If the new head is not a child of the last one, the changes between them are unknown, so report `current`.
-		if (last === undefined || !sameKey(last.tipSet.key, tipSet.key)) {
-			const isChild = last !== undefined && sameKey(last.tipSet.key, tipSet.parents);
+		if (last === undefined || last.tipSet.key.join() !== tipSet.key.join()) {
+			const isChild = last?.tipSet.key.join() === tipSet.parents.join();
 			yield [{ type: isChild ? 'apply' : 'current', tipSet }];
 			polled.last = { tipSet, since: clock.now() };
 		} else if (clock.now() - last.since >= silenceMs) {
 			throw timedOut(url, 'ChainHead with a new head', silenceMs);
 		}
-		await pause(clock, intervalMs, signal);
+		await clock.sleep(intervalMs, signal).catch(() => undefined);
 	}
 }
 
 /** A full node that is down is not passed over, because the comparison of heads shows whether it is back. */
 function isImpaired({ health }: RpcEndpoint): boolean {
 	return ['degraded', 'unfit'].includes(health.status.state);
-}
-
-async function pause(clock: Clock, ms: number, signal: AbortSignal): Promise<void> {
-	try {
-		await clock.sleep(ms, signal);
-	} catch (error) {
-		if (!signal.aborted) throw error;
-	}
-}
-
-function sameKey(a: readonly string[], b: readonly string[]): boolean {
-	return a.length === b.length && a.every((cid, i) => cid === b[i]);
 }

@@ -46,7 +46,7 @@ function blsKey(privateKey: Uint8Array): SigningKey | undefined {
 	const { longSignatures } = bls12_381;
 	// Lotus stores the scalar little endian.
 	const secret = Uint8Array.from(privateKey).reverse();
-	if (!isScalar(secret)) return undefined;
+	if (!bls12_381.fields.Fr.isValidNot0(BigInt(`0x${secret.toHex()}`))) return undefined;
 	return {
 		address: blsAddress(longSignatures.getPublicKey(secret).toBytes()),
 		signatureType: 2,
@@ -55,11 +55,4 @@ function blsKey(privateKey: Uint8Array): SigningKey | undefined {
 			return longSignatures.Signature.toBytes(longSignatures.sign(point, secret));
 		},
 	};
-}
-
-/** True if the big-endian value is a nonzero element of the scalar field. */
-function isScalar(bytes: Uint8Array): boolean {
-	const { Fr } = bls12_381.fields;
-	const value = bytes.reduce((sum, byte) => (sum << 8n) | BigInt(byte), 0n);
-	return value > 0n && value < Fr.ORDER;
 }

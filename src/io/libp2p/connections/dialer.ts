@@ -18,10 +18,8 @@ import { raceSignal } from 'race-signal';
 import { PosterError } from '../../../domain/errors.ts';
 import { type NodeId, nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Clock } from '../../../ports/clock.ts';
-import type { Log } from '../../../ports/log.ts';
 import type { MeshMember } from '../../../ports/mesh.ts';
-import type { Metrics } from '../../../ports/metrics.ts';
+import type { Telemetry } from '../../../ports/telemetry.ts';
 import { isUsable } from '../limits/yamux-guard.ts';
 import { patientTimeout } from '../patient-clock.ts';
 import type { AddressBook } from './address-book.ts';
@@ -73,13 +71,10 @@ interface Target {
 	cancel: (() => void) | undefined;
 }
 
-export interface DialerComponents {
+export interface DialerComponents extends Telemetry {
 	readonly node: Libp2p;
 	readonly membership: Membership;
 	readonly addressBook: AddressBook;
-	readonly clock: Clock;
-	readonly log: Log;
-	readonly metrics: Metrics;
 }
 
 export class Dialer {
@@ -253,12 +248,8 @@ export class Dialer {
 	}
 
 	#ensureTarget(key: string, id: NodeId | undefined): Target {
-		let target = this.#targets.get(key);
-		if (target === undefined) {
-			target = { id, bootstrap: [], configured: [], learned: [], failures: 0, dialling: false, cancel: undefined };
-			this.#targets.set(key, target);
-		}
-		return target;
+		const fresh = { id, bootstrap: [], configured: [], learned: [], failures: 0, dialling: false, cancel: undefined };
+		return this.#targets.getOrInsert(key, fresh);
 	}
 
 	#schedule(target: Target, pauseMs: number): void {

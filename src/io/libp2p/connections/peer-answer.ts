@@ -4,6 +4,7 @@
  * dag-cbor [clone: bytes(64) | null, [[peer id: text, [multiaddr: text, ...]], ...]]
  */
 import { decode, encode } from '@ipld/dag-cbor';
+import { cborBytes, cborList, cborText } from '../../../codec/cbor.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { type NodeId, nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -41,26 +42,21 @@ export function encodePeerAnswer({ clone, peers }: PeerAnswer): Uint8Array {
 
 /** Throws `stream-bad-request`. */
 export function decodePeerAnswer(bytes: Uint8Array): PeerAnswer {
-	const bad = (cause?: unknown): PosterError =>
-		new PosterError('stream-bad-request', 'malformed peer exchange response', { cause });
-	let value: unknown;
 	try {
-		value = decode(bytes);
-	} catch (error) {
-		throw bad(error);
+		const [clone, peers] = cborList(decode(bytes), Infinity, 'response');
+		return {
+			clone: clone === null ? null : cborBytes(clone, PROOF_BYTES, PROOF_BYTES, 'clone proof'),
+			peers: cborList(peers, limits.connections, 'peers').map(readPeer),
+		};
+	} catch (cause) {
+		throw new PosterError('stream-bad-request', 'malformed peer exchange response', { cause });
 	}
-	if (!Array.isArray(value) || !Array.isArray(value[1])) throw bad();
-	const clone: unknown = value[0];
-	if (clone !== null && !(clone instanceof Uint8Array && clone.byteLength === PROOF_BYTES)) throw bad();
-	if (value[1].length > limits.connections) throw bad();
-	const peers = value[1].map((entry: unknown): KnownPeer => {
-		if (!Array.isArray(entry) || !Array.isArray(entry[1])) throw bad();
-		const id: unknown = entry[0];
-		const addresses: unknown[] = entry[1];
-		if (typeof id !== 'string' || id.length > limits.peerIdChars) throw bad();
-		if (addresses.length > limits.peerAddresses || !addresses.every((text) => typeof text === 'string')) throw bad();
-		// An overlong address is dropped without a penalty, because the responder only relays it.
-		return { id: nodeId(id), addresses: addresses.filter((text) => text.length <= limits.multiaddrChars) };
-	});
-	return { clone, peers };
+}
+
+function readPeer(entry: unknown): KnownPeer {
+	const [id, listed] = cborList(entry, Infinity, 'peer');
+	const texts = cborList(listed, limits.peerAddresses, 'addresses').map((text) => cborText(text, Infinity, 'address'));
+	// An overlong address is dropped without a penalty, because the responder only relays it.
+	const addresses = texts.filter((text) => text.length <= limits.multiaddrChars);
+	return { id: nodeId(cborText(id, limits.peerIdChars, 'peer id')), addresses };
 }

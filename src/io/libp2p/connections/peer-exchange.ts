@@ -146,11 +146,8 @@ export class PeerExchange {
 			if (proof?.byteLength === PROOF_BYTES) return proof;
 			throw new PosterError('stream-reset', 'no proof');
 		});
-		return Promise.any(proofs).catch((error: unknown) => {
-			// No other process answered. This is normal for a stale connection after a restart.
-			if (error instanceof AggregateError) return null;
-			throw error;
-		});
+		// Often no other process answers. That is normal for a stale connection after a restart.
+		return Promise.any(proofs).catch(() => null);
 	}
 
 	async #otherPeers({ remotePeer }: Connection): Promise<readonly KnownPeer[]> {

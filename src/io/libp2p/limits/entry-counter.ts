@@ -27,24 +27,16 @@ export class EntryCounter implements FrameProgress {
 	#field = 0;
 	#frameBytesLeft = 0;
 	#bytesToSkip = 0;
-	#frames = 0;
-	#malformed = 0;
+	frames = 0;
+	/** The number of frames that are not valid protobuf. */
+	malformed = 0;
 
 	constructor(maxFrameBytes: number) {
 		this.#maxFrameBytes = maxFrameBytes;
 	}
 
-	get frames(): number {
-		return this.#frames;
-	}
-
 	get inside(): boolean {
 		return this.#expected !== 'frame-length' || this.#varint.begun;
-	}
-
-	/** The number of frames that are not valid protobuf. */
-	get malformed(): number {
-		return this.#malformed;
 	}
 
 	/** Counts the frames and entries that start in `data`. Returns undefined if a frame exceeds `maxFrameBytes`. */
@@ -78,7 +70,7 @@ export class EntryCounter implements FrameProgress {
 		if (!inFrame) {
 			if (value > this.#maxFrameBytes) return undefined;
 			this.#frameBytesLeft = value;
-			this.#frames += 1;
+			this.frames += 1;
 			this.#expected = 'tag';
 			return 1;
 		}
@@ -102,7 +94,7 @@ export class EntryCounter implements FrameProgress {
 		else if (wireType === WIRE_TYPE.fixed32) this.#bytesToSkip = Math.min(4, this.#frameBytesLeft);
 		else {
 			this.#bytesToSkip = this.#frameBytesLeft;
-			this.#malformed += 1;
+			this.malformed += 1;
 		}
 	}
 

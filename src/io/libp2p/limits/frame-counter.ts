@@ -10,14 +10,10 @@ export class FrameCounter implements FrameProgress {
 	readonly #maxBytes: number;
 	readonly #length = new Varint();
 	readonly #scanner = new HeaderScanner();
-	#frames = 0;
+	frames = 0;
 
 	constructor(maxBytes: number) {
 		this.#maxBytes = maxBytes;
-	}
-
-	get frames(): number {
-		return this.#frames;
 	}
 
 	get inside(): boolean {
@@ -26,8 +22,8 @@ export class FrameCounter implements FrameProgress {
 
 	/** Counts the frames that start in `data`. Returns undefined if one exceeds `maxBytes`. */
 	count(data: Uint8Array | Uint8ArrayList): number | undefined {
-		const before = this.#frames;
-		return this.#scanner.walk(data, (byte) => this.#readLengthByte(byte)) ? this.#frames - before : undefined;
+		const before = this.frames;
+		return this.#scanner.walk(data, (byte) => this.#readLengthByte(byte)) ? this.frames - before : undefined;
 	}
 
 	/** Returns how many bytes the scanner skips next: the whole payload, once its length is complete. */
@@ -35,7 +31,7 @@ export class FrameCounter implements FrameProgress {
 		const length = this.#length.push(byte);
 		if (length === undefined) return 0;
 		if (length > this.#maxBytes) return undefined;
-		this.#frames += 1;
+		this.frames += 1;
 		return length;
 	}
 }

@@ -6,6 +6,7 @@ import { BlockList, type SocketAddress } from 'node:net';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import { hostOf } from '../connections/addresses.ts';
 import { TokenBucket } from './token-bucket.ts';
 
 /** Failed handshakes per IP address. Above it, new connections from the address are closed at once. */
@@ -29,15 +30,11 @@ export class HandshakeLimiter {
 
 	/** Records a failed handshake. */
 	refused(address: Multiaddr): void {
-		const host = hostOf(address);
+		const host = hostOf(String(address)) ?? '';
 		const bucket = this.#hosts.get(host) ?? new TokenBucket(this.#clock, REFUSED_PER_HOST);
 		bucket.take(1);
 		setBounded(this.#hosts, host, bucket, REFUSED_HOSTS);
 	}
-}
-
-function hostOf(address: Multiaddr): string {
-	return address.getComponents()[0]?.value ?? '';
 }
 
 /** A dual-stack socket reports IPv4 addresses with this prefix. */

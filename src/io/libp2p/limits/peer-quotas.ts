@@ -28,21 +28,16 @@ export class PeerQuotas {
 
 	/** Charges `cost` to the quota. Returns false if too little is left. */
 	take(peer: NodeId, quota: Quota, cost: number): boolean {
-		return this.#bucket(peer, quota, limits.quotas[quota]).take(cost);
+		return this.bucket(peer, quota, limits.quotas[quota]).take(cost);
 	}
 
 	/** Counts one protocol violation. Returns true if the peer should be banned. */
 	strike(peer: NodeId): boolean {
-		return !this.#bucket(peer, STRIKES, STRIKE_RATE).take(1);
+		return !this.bucket(peer, STRIKES, STRIKE_RATE).take(1);
 	}
 
-	#bucket(peer: NodeId, name: string, rate: Rate): TokenBucket {
-		const buckets = this.#of(peer);
-		const known = buckets.get(name);
-		if (known !== undefined) return known;
-		const fresh = new TokenBucket(this.#clock, rate);
-		buckets.set(name, fresh);
-		return fresh;
+	bucket(peer: NodeId, name: string, rate: Rate): TokenBucket {
+		return this.#of(peer).getOrInsertComputed(name, () => new TokenBucket(this.#clock, rate));
 	}
 
 	#of(peer: NodeId): Map<string, TokenBucket> {

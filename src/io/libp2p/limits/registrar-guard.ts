@@ -84,15 +84,12 @@ export function guarded<C extends { registrar: Registrar }, Service>(
 	create: (components: C) => Service,
 	guard: RegistrarGuard,
 ): (components: C) => Service {
-	return (components) => create(guardRegistrar(components, guard));
-}
-
-function guardRegistrar<C extends { registrar: Registrar }>(components: C, guard: RegistrarGuard): C {
-	const { registrar } = components;
-	const guarded: Registrar = Object.create(registrar);
-	guarded.handle = (protocol: string, handler: StreamHandler, options?: StreamHandlerOptions) =>
-		registrar.handle(protocol, guardHandler(protocol, handler, guard), options);
-	return Object.create(components, { registrar: { value: guarded } });
+	return (components) => {
+		const registrar: Registrar = Object.create(components.registrar);
+		registrar.handle = (protocol: string, handler: StreamHandler, options?: StreamHandlerOptions) =>
+			components.registrar.handle(protocol, guardHandler(protocol, handler, guard), options);
+		return create(Object.create(components, { registrar: { value: registrar } }));
+	};
 }
 
 function guardHandler(protocol: string, handler: StreamHandler, guard: RegistrarGuard): StreamHandler {

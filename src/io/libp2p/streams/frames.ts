@@ -2,6 +2,8 @@
  * Length-prefixed frames (u32, big-endian) with backpressure. The readers in @libp2p/utils have none: `for await`
  * buffers without bound, and `lpStream` aborts the stream when its buffer is full.
  */
+
+import { addAbortListener } from 'node:events';
 import type { Stream } from '@libp2p/interface';
 import { Uint8ArrayList } from 'uint8arraylist';
 import { assert, PosterError } from '../../../domain/errors.ts';
@@ -25,14 +27,12 @@ async function eventOf(stream: Stream, names: readonly StreamEvent[], signal: Ab
 	signal.throwIfAborted();
 	const { promise, resolve, reject } = Promise.withResolvers<void>();
 	const onEvent = (): void => resolve();
-	const onAbort = (): void => reject(signal.reason);
 	for (const name of names) stream.addEventListener(name, onEvent);
-	signal.addEventListener('abort', onAbort);
+	using _ = addAbortListener(signal, () => reject(signal.reason));
 	try {
 		await promise;
 	} finally {
 		for (const name of names) stream.removeEventListener(name, onEvent);
-		signal.removeEventListener('abort', onAbort);
 	}
 }
 type StreamEvent = 'message' | 'drain' | 'close' | 'remoteCloseWrite' | 'end';

@@ -9,10 +9,8 @@ import { raceSignal } from 'race-signal';
 import { assert, PosterError } from '../../../domain/errors.ts';
 import { type NodeId, nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Clock } from '../../../ports/clock.ts';
-import type { Log } from '../../../ports/log.ts';
-import type { Metrics } from '../../../ports/metrics.ts';
-import type { BulkWriter, CallCost } from '../../../ports/streams.ts';
+import type { BulkWriter, Streams } from '../../../ports/streams.ts';
+import type { Telemetry } from '../../../ports/telemetry.ts';
 import type { Quota } from '../limits/peer-quotas.ts';
 import type { Violations } from '../limits/violations.ts';
 import { FrameReader, FrameWriter, isViolation, writeFrame } from './frames.ts';
@@ -24,11 +22,8 @@ const INCOMING_CALLS = 128;
 /** Concurrent inbound requests per peer: `limits.outgoingCallsPerPeer`, plus some that are still closing. */
 const INCOMING_CALLS_PER_PEER = 40;
 
-export interface StreamServerComponents {
+export interface StreamServerComponents extends Telemetry {
 	readonly node: Libp2p;
-	readonly clock: Clock;
-	readonly log: Log;
-	readonly metrics: Metrics;
 	readonly violations: Violations;
 }
 
@@ -58,12 +53,7 @@ export class StreamServer {
 		this.#pulls = new PullSlots(components.clock);
 	}
 
-	onCall(
-		protocol: string,
-		maxRequestBytes: number,
-		handler: (peer: NodeId, request: Uint8Array, signal: AbortSignal) => Promise<Uint8Array>,
-		cost?: CallCost,
-	): void {
+	onCall(...[protocol, maxRequestBytes, handler, cost]: Parameters<Streams['onCall']>): void {
 		this.#register(protocol, 'request-bytes', maxRequestBytes, async ({ peer, stream, abort }, request) => {
 			if (cost !== undefined && !this.#components.violations.spend(peer, protocol, cost)) {
 				throw new PosterError('stream-busy', 'the peer exceeded its request quota');
@@ -80,11 +70,7 @@ export class StreamServer {
 		});
 	}
 
-	onPull(
-		protocol: string,
-		maxRequestBytes: number,
-		handler: (peer: NodeId, request: Uint8Array, writer: BulkWriter, signal: AbortSignal) => Promise<void>,
-	): void {
+	onPull(...[protocol, maxRequestBytes, handler]: Parameters<Streams['onPull']>): void {
 		this.#register(protocol, 'pull-bytes', maxRequestBytes, async (serving, request) => {
 			const { peer, stream, abort } = serving;
 			const pull = await this.#pulls.begin(peer, abort);

@@ -1,4 +1,6 @@
 /** Limits concurrent bulk streams. The others wait in a bounded queue that favours peers with few running streams. */
+
+import { addAbortListener } from 'node:events';
 import { PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 
@@ -19,9 +21,9 @@ export interface SlotBounds {
 
 export class StreamSlots {
 	readonly #bounds: SlotBounds;
-	readonly #running = new Map<NodeId, number>();
+	/** The peer of each running stream. */
+	readonly #running: NodeId[] = [];
 	readonly #waiting: Waiting[] = [];
-	#taken = 0;
 
 	constructor(bounds: SlotBounds) {
 		this.#bounds = bounds;
@@ -39,14 +41,9 @@ export class StreamSlots {
 	/** Returns a function that releases the slot. Rejects with `stream-busy` or the signal's reason. */
 	async acquire(peer: NodeId, signal: AbortSignal): Promise<() => void> {
 		signal.throwIfAborted();
-		if (this.#taken < this.#bounds.slots && this.#mayRun(peer)) this.#grant(peer);
+		if (this.#running.length < this.#bounds.slots && this.#mayRun(peer)) this.#running.push(peer);
 		else await this.#wait(peer, signal);
 		return () => this.#release(peer);
-	}
-
-	#grant(peer: NodeId): void {
-		this.#taken += 1;
-		this.#running.set(peer, (this.#running.get(peer) ?? 0) + 1);
 	}
 
 	async #wait(peer: NodeId, signal: AbortSignal): Promise<void> {
@@ -57,15 +54,10 @@ export class StreamSlots {
 			reject(reason);
 		};
 		const entry: Waiting = { peer, enter: resolve, leave };
-		const abort = (): void => leave(signal.reason);
 		this.#waiting.push(entry);
-		signal.addEventListener('abort', abort);
+		using _ = addAbortListener(signal, () => leave(signal.reason));
 		this.#boundQueue(entry);
-		try {
-			await promise;
-		} finally {
-			signal.removeEventListener('abort', abort);
-		}
+		await promise;
 	}
 
 	#boundQueue(newcomer: Waiting): void {
@@ -77,24 +69,18 @@ export class StreamSlots {
 	}
 
 	#release(peer: NodeId): void {
-		this.#taken -= 1;
-		const left = (this.#running.get(peer) ?? 1) - 1;
-		if (left === 0) this.#running.delete(peer);
-		else this.#running.set(peer, left);
+		this.#running.splice(this.#running.indexOf(peer), 1);
 		this.#admit();
 	}
 
 	/** Admits the waiting peer with the fewest running streams. */
 	#admit(): void {
-		let best: Waiting | undefined;
-		for (const entry of this.#waiting) {
-			if (!this.#mayRun(entry.peer)) continue;
-			if (best === undefined || this.#runningOf(entry.peer) < this.#runningOf(best.peer)) best = entry;
-		}
+		const allowed = this.#waiting.filter(({ peer }) => this.#mayRun(peer));
+		const [best] = allowed.sort((a, b) => this.#runningOf(a.peer) - this.#runningOf(b.peer));
 		if (best === undefined) return;
 		this.#waiting.splice(this.#waiting.indexOf(best), 1);
 		// Grant the slot before the waiter wakes, or a new request could take it too.
-		this.#grant(best.peer);
+		this.#running.push(best.peer);
 		best.enter();
 	}
 
@@ -103,7 +89,7 @@ export class StreamSlots {
 	}
 
 	#runningOf(peer: NodeId): number {
-		return this.#running.get(peer) ?? 0;
+		return this.#running.filter((other) => other === peer).length;
 	}
 }
 

@@ -4,6 +4,7 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
+import { addAbortListener, once } from 'node:events';
 import { constants } from 'node:fs';
 import { access, copyFile, mkdir, readdir, readFile, rename, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
@@ -177,20 +178,15 @@ async function cargoBuild(target: string, flags: string | undefined, options: Na
 		// A process group lets the signal kill the compilers too. Without a signal, cargo receives the terminal's Ctrl-C.
 		detached: signal !== undefined,
 	});
-	const end = (): void => killGroup(cargo);
-	signal?.addEventListener('abort', end, { once: true });
+	using _listener = signal && addAbortListener(signal, () => killGroup(cargo));
 	const startedMs = performance.now();
 	const elapsedMs = (): number => performance.now() - startedMs;
 	const estimate = new BuildEstimate(total);
 	const report = (): void => onProgress?.(estimate.report(elapsedMs()));
-	const timer = setInterval(report, PROGRESS_MS);
+	using _timer = setInterval(report, PROGRESS_MS);
 	let stderrTail = '';
 	cargo.stderr.on('data', (chunk: Buffer) => {
 		stderrTail = (stderrTail + chunk.toString()).slice(-8000);
-	});
-	const exit = new Promise<number | null>((resolve, reject) => {
-		cargo.once('error', reject);
-		cargo.once('close', resolve);
 	});
 	const lines = createInterface({ input: cargo.stdout });
 	lines.on('line', (line) => {
@@ -198,17 +194,12 @@ async function cargoBuild(target: string, flags: string | undefined, options: Na
 		const message = parseJson(line) as CargoMessage | undefined;
 		if (message && estimate.record(message, elapsedMs())) report();
 	});
-	const code = await exit
-		.catch((cause: unknown) => {
-			throw new PosterError('native-no-cargo', 'cargo could not be started', {
-				cause,
-				advice: 'Install Rust 1.100 or newer and a C compiler, or set POSTER_NATIVE to a ready poster-native binary.',
-			});
-		})
-		.finally(() => {
-			clearInterval(timer);
-			signal?.removeEventListener('abort', end);
+	const [code] = await once(cargo, 'close').catch((cause: unknown) => {
+		throw new PosterError('native-no-cargo', 'cargo could not be started', {
+			cause,
+			advice: 'Install Rust 1.100 or newer and a C compiler, or set POSTER_NATIVE to a ready poster-native binary.',
 		});
+	});
 	signal?.throwIfAborted();
 	if (code !== 0) {
 		throw new PosterError('native-build', `cargo build of the native worker failed (exit ${code}):\n${stderrTail}`, {

@@ -5,10 +5,9 @@
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { PROOF_BYTES } from '../../../domain/proof.ts';
-import { type FrameHeader, frameError, type NativeFrame, numberField, type WireFormat } from '../worker/frame.ts';
+import { frameError, type NativeFrame, NO_BODY, numberField, parseHeader, type WireFormat } from '../worker/frame.ts';
 
 const NEWLINE = 10;
-const NO_BODY = new Uint8Array(0);
 
 export const DAMOCLES_LINES = linesOf('window_post');
 export const DAMOCLES_WINNING_LINES = linesOf('winning_post');
@@ -55,7 +54,7 @@ class LineDecoder {
 }
 
 function answer(line: string): NativeFrame {
-	const header = parse(line);
+	const header = parseHeader(line, 'a line');
 	const job = numberField(header, 'id');
 	const complaint = header['err_msg'];
 	if (typeof complaint === 'string') return failed(job, 'external', complaint.slice(0, limits.errorChars));
@@ -80,14 +79,4 @@ function proofBytes(value: unknown): Uint8Array | undefined {
 function failed(job: number, code: string, reason: string): NativeFrame {
 	const advice = 'Look into the log of the external prover.';
 	return { header: { type: 'failed', job, code, reason, advice }, body: NO_BODY };
-}
-
-function parse(line: string): FrameHeader {
-	try {
-		const value: unknown = JSON.parse(line);
-		if (typeof value === 'object' && value !== null) return value as FrameHeader;
-	} catch (cause) {
-		throw frameError('a line that is not JSON', cause);
-	}
-	throw frameError('a line that is not an object');
 }

@@ -6,8 +6,7 @@ import { isWindowProofType } from '../../../domain/proof.ts';
 import type { PostStatement } from '../../../ports/verifier.ts';
 import type { ProverDialect } from '../proving/prover.ts';
 import { findReplicaIn, findReplicas, type Replica } from '../storage/replica-files.ts';
-
-const NO_BODY = new Uint8Array(0);
+import { NO_BODY } from '../worker/frame.ts';
 
 /** `folders`: storage folders of this node. */
 export function damoclesDialect(folders: readonly string[]): ProverDialect {

@@ -11,6 +11,8 @@
  *
  * Invariant: a slot takes its next job only when the worker has stopped working on the last one.
  */
+
+import { addAbortListener } from 'node:events';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type {
@@ -142,10 +144,8 @@ export class NativeProverSlot implements ProverSlot, BuiltInWorker {
 		const native = await this.#open(listener, signal);
 		// It resolves with undefined, so a race against it gives undefined if the signal wins.
 		const aborted = Promise.withResolvers<void>();
-		const onAbort = (): void => aborted.resolve();
-		signal.addEventListener('abort', onAbort, { once: true });
+		using _ = addAbortListener(signal, () => aborted.resolve());
 		try {
-			if (signal.aborted) onAbort();
 			// Building the request may block on a hung mount. The worker has no job yet, so there is nothing to cancel.
 			const request = await Promise.race([this.#dialect.request(job), aborted.promise]);
 			if (request === undefined) throw cancelled(signal);
@@ -163,7 +163,6 @@ export class NativeProverSlot implements ProverSlot, BuiltInWorker {
 				await this.#awaitOrKill(native, native.exited, 'the worker did not exit after a CPU fallback');
 			throw error;
 		} finally {
-			signal.removeEventListener('abort', onAbort);
 			native.close();
 		}
 	}

@@ -156,9 +156,8 @@ function* readList(view: DataView, folders: number): Generator<[number, Runs]> {
 		const folder = u64(at + 8);
 		if (folder >= folders) throw frameError(`storage folder ${folder} of ${folders}`);
 		const page = Math.floor(sector / PAGE_SECTORS);
-		if (!pages.has(page)) pages.set(page, []);
 		// The shift keeps only the sector's offset in its page. With that in the high half, the entries sort by sector.
-		pages.get(page)?.push((sector << 16) | (folder & 0xffff));
+		pages.getOrInsert(page, []).push((sector << 16) | (folder & 0xffff));
 	}
 	for (const [page, entries] of pages) {
 		const runs: number[] = [];

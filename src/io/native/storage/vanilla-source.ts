@@ -1,4 +1,6 @@
 /** Implements `VanillaSource` with `poster-native vanilla`, which indexes and reads the local sectors. */
+
+import { addAbortListener } from 'node:events';
 import { SECTOR_FAILURES, type SectorFailure, type VanillaRequest } from '../../../codec/mesh/vanilla.ts';
 import { chunksOf } from '../../../domain/chunks.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
@@ -110,7 +112,6 @@ export class NativeVanillaSource implements VanillaSource {
 			failure ??= cause;
 			wake.resolve();
 		};
-		const abort = (): void => fail(signal.reason);
 		const onFrame = (frame: NativeFrame): void => {
 			this.#silence.recordActivity();
 			if (frame.header['type'] === 'done') {
@@ -122,8 +123,7 @@ export class NativeVanillaSource implements VanillaSource {
 		try {
 			signal.throwIfAborted();
 			const job = await this.#child.open({ frame: onFrame, lost: fail }, signal);
-			signal.addEventListener('abort', abort, { once: true });
-			if (signal.aborted) abort();
+			using _ = addAbortListener(signal, () => fail(signal.reason));
 			// Let the worker's exit fail the jobs. If they failed earlier, their retries would reach the same worker.
 			stopSilenceWatch = this.#silence.wait(() => job.kill(stuck(VANILLA_SILENCE_MS)));
 			try {
@@ -139,7 +139,6 @@ export class NativeVanillaSource implements VanillaSource {
 				}
 			} finally {
 				stopSilenceWatch();
-				signal.removeEventListener('abort', abort);
 				job.close();
 				// A failed write means that the worker has exited.
 				if (!done) job.send({ type: 'cancel' }).catch(() => undefined);

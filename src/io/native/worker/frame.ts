@@ -25,7 +25,7 @@ export interface WireFormat {
 }
 
 const PREFIX_BYTES = 8;
-const NO_BODY = new Uint8Array(0);
+export const NO_BODY = new Uint8Array(0);
 
 /** Prefix and header as one buffer; the body follows as it is, so that bulk bytes are not copied. */
 export function frameHead(header: FrameHeader, bodyBytes: number): Buffer {
@@ -52,15 +52,10 @@ export class FrameDecoder {
 			if (this.#held.length < frameBytes) return;
 			const frame = this.#peek(frameBytes);
 			this.#held.consume(frameBytes);
-			const header = parseHeader(frame.subarray(PREFIX_BYTES, bodyStart));
+			const header = parseHeader(frame.toString('utf8', PREFIX_BYTES, bodyStart), 'a header');
 			const body = frame.subarray(bodyStart);
 			yield { header, body: body.length === 0 ? NO_BODY : body };
 		}
-	}
-
-	/** True between frames, where the stream may end cleanly. */
-	get idle(): boolean {
-		return this.#held.length === 0;
 	}
 
 	/** Returns the first bytes. Copies them only if they span several chunks. */
@@ -85,15 +80,16 @@ export const FRAMES: WireFormat = {
 	encode: (header, body) => [frameHead(header, body.length), body],
 };
 
-function parseHeader(bytes: Buffer): FrameHeader {
+/** `what` names the text in the error. */
+export function parseHeader(text: string, what: string): FrameHeader {
 	let value: unknown;
 	try {
-		value = JSON.parse(bytes.toString('utf8'));
+		value = JSON.parse(text);
 	} catch (cause) {
-		throw frameError('a header that is not JSON', cause);
+		throw frameError(`${what} that is not JSON`, cause);
 	}
 	if (typeof value !== 'object' || value === null || Array.isArray(value))
-		throw frameError('a header that is not an object');
+		throw frameError(`${what} that is not an object`);
 	return value as FrameHeader;
 }
 

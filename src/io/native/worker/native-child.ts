@@ -5,6 +5,8 @@
  * The first call that needs the worker starts it. From then on, each exit and each failed start leads through
  * `#restart` to the next `#launch`, until `close`. New jobs meanwhile wait for that start.
  */
+
+import { addAbortListener } from 'node:events';
 import { rm } from 'node:fs/promises';
 import { raceSignal } from 'race-signal';
 import { PosterError } from '../../../domain/errors.ts';
@@ -171,16 +173,13 @@ export class NativeChild {
 	): Promise<NativeFrame> {
 		const answer = Promise.withResolvers<NativeFrame>();
 		const job = await this.open({ frame: answer.resolve, lost: answer.reject }, signal);
-		const abort = (): void => answer.reject(signal?.reason);
-		signal?.addEventListener('abort', abort, { once: true });
-		if (signal?.aborted === true) abort();
+		using _ = signal && addAbortListener(signal, () => answer.reject(signal.reason));
 		const cancelTimeout = this.#clock.after(answerMs, () => job.kill(stuck(answerMs)));
 		try {
 			const [frame] = await Promise.all([answer.promise, job.send(header, body)]);
 			return frame;
 		} finally {
 			cancelTimeout();
-			signal?.removeEventListener('abort', abort);
 			job.close();
 		}
 	}
@@ -247,9 +246,7 @@ export class NativeChild {
 		this.#process = process;
 		const { command, readyMs = NATIVE_START_MS } = this.#options;
 		const cancelTimeout = this.#clock.after(readyMs, () => process.kill(startTimeout(command[0], readyMs)));
-		const abort = (): void => void process.stop();
-		closing.addEventListener('abort', abort, { once: true });
-		if (closing.aborted) abort();
+		using _ = addAbortListener(closing, () => void process.stop());
 		try {
 			const hello = await process.ready;
 			wasReady = true;
@@ -258,7 +255,6 @@ export class NativeChild {
 			return { process, hello };
 		} finally {
 			cancelTimeout();
-			closing.removeEventListener('abort', abort);
 		}
 	}
 

@@ -1,5 +1,6 @@
 /** Runs a one-shot command of the native worker, which prints one JSON object per line (docs/development/worker-protocol.md). */
 import { spawn } from 'node:child_process';
+import { addAbortListener, once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { parseJson } from '../../../codec/json-read.ts';
@@ -22,8 +23,7 @@ export async function runNative(
 ): Promise<void> {
 	signal?.throwIfAborted();
 	const child = spawn(...keepingNohup(native, args), { ...place, stdio: ['ignore', 'pipe', 'pipe'] });
-	const end = (): void => void child.kill('SIGKILL');
-	signal?.addEventListener('abort', end, { once: true });
+	using _ = signal && addAbortListener(signal, () => child.kill('SIGKILL'));
 	let failure: { reason?: unknown; advice?: unknown } | undefined;
 	createInterface({ input: child.stdout }).on('line', (raw) => {
 		// A wrapper script or a GPU driver may print other lines.
@@ -32,20 +32,14 @@ export async function runNative(
 		if (line['error'] === undefined) onLine(line);
 		else failure = line['error'] as { reason?: unknown; advice?: unknown };
 	});
-	const { promise: ended, resolve: exited, reject } = Promise.withResolvers<number | null>();
-	child.once('error', (cause) =>
-		reject(
-			new PosterError('native-command', `${native} cannot be run: ${cause.message}`, {
-				cause,
-				advice:
-					'POSTER_NATIVE must name a poster-native binary made for this machine; unset it to build from the sources.',
-			}),
-		),
-	);
-	child.once('close', exited);
-	const [code, complaint] = await Promise.all([ended, text(child.stderr)]).finally(() =>
-		signal?.removeEventListener('abort', end),
-	);
+	const closed = once(child, 'close').catch((cause: Error) => {
+		throw new PosterError('native-command', `${native} cannot be run: ${cause.message}`, {
+			cause,
+			advice:
+				'POSTER_NATIVE must name a poster-native binary made for this machine; unset it to build from the sources.',
+		});
+	});
+	const [[code], complaint] = await Promise.all([closed, text(child.stderr)]);
 	signal?.throwIfAborted();
 	if (code === 0) return;
 	const reason = typeof failure?.reason === 'string' ? failure.reason : complaint.trim();

@@ -13,7 +13,15 @@ import { isOutdatedRelease, OLDEST_RELEASE } from '../../../domain/releases.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import { activityOf } from './activity.ts';
-import { FRAME_ADVICE, FRAMES, type FrameHeader, type NativeFrame, textField, type WireFormat } from './frame.ts';
+import {
+	FRAME_ADVICE,
+	FRAMES,
+	type FrameHeader,
+	type NativeFrame,
+	NO_BODY,
+	textField,
+	type WireFormat,
+} from './frame.ts';
 import { logStderr } from './stderr-log.ts';
 
 /** Delay from closing stdin to SIGTERM, and again to SIGKILL. */
@@ -29,7 +37,6 @@ const NATIVE_DRAIN_MS = 500;
 const LOW_PRIORITY_SESSION_NICE = 10;
 /** The highest `oom_score_adj`: the kernel kills this process first if memory runs out. */
 const KILL_FIRST = 1_000;
-const NO_BODY = new Uint8Array(0);
 
 export interface WorkerOptions {
 	/** Executable and arguments. */
@@ -264,15 +271,13 @@ export class WorkerProcess {
 			if (this.pid === undefined) this.#finish(spawnError(this.#child.spawnfile, this.#advice.spawn, cause));
 			else this.#log.warn({ error: cause }, 'native worker signal failed');
 		});
-		let exit: PosterError | undefined;
 		this.#child.on('exit', (code, signal) => {
-			exit = exitError(code, signal);
 			this.#killSession();
 			this.#gone.resolve();
 			// `close` follows when the pipes are read to their end; a grandchild that inherited them may keep them open.
 			this.#clock.after(NATIVE_DRAIN_MS, () => this.#finish(exitError(code, signal)));
 		});
-		this.#child.on('close', (code, signal) => this.#finish(exit ?? exitError(code, signal)));
+		this.#child.on('close', (code, signal) => this.#finish(exitError(code, signal)));
 	}
 
 	#read(chunk: Buffer): void {

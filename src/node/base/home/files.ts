@@ -153,10 +153,6 @@ export async function unlessMissing<T>(reading: Promise<T>, path: string): Promi
 }
 
 export async function syncFolder(path: string): Promise<void> {
-	const folder = await open(path, 'r');
-	try {
-		await folder.sync();
-	} finally {
-		await folder.close();
-	}
+	await using folder = await open(path, 'r');
+	await folder.sync();
 }

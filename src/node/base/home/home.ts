@@ -13,51 +13,7 @@ import { forOperator, homeFlag, startCommandFor } from './location.ts';
 import { decodeMeshKey, saveMeshKey } from './mesh-key.ts';
 import { identityAdvice, sharedFileAdvice } from './repair-advice.ts';
 
-export interface HomePaths {
-	readonly root: string;
-	/** Base64 of the libp2p private key protobuf; only on the operator's machine. */
-	readonly operatorKey: string;
-	/** The peer id of the mesh's first operator key. The roster derives the current keys from it. */
-	readonly operatorId: string;
-	/** Base64 of the libp2p private key protobuf. */
-	readonly identityKey: string;
-	/** The mesh key in use. */
-	readonly meshKey: string;
-	/** The mesh keys of rotations. Absent until the first one. */
-	readonly keyring: string;
-	/** Signed roster, the newest version that this node knows. */
-	readonly roster: string;
-	/** This machine's recent roster edits, to report one that is lost. */
-	readonly rosterEdits: string;
-	/** The operator's signed settings, such as modes. They outlive a lost store. */
-	readonly settings: string;
-	/** Bootstrap multiaddrs from the join, one per line. */
-	readonly addresses: string;
-	/** The members' last known multiaddrs, one per line. */
-	readonly knownAddresses: string;
-	/** Records of the one-step invitations that this node created. */
-	readonly invitations: string;
-	/** The identity of a join that has not finished. */
-	readonly pendingKey: string;
-	/** Digest of the invitation that this node used. */
-	readonly joined: string;
-	/** Digests of the flags that a joining `start` saved in the config. */
-	readonly savedFlags: string;
-	/** Test parameters from the mesh. */
-	readonly testParameters: string;
-	/** Where `roster miner senders` creates keys by default. */
-	readonly senderKeys: string;
-	/** An empty file. While it exists, the node never searches its machine for a token. */
-	readonly weakTokens: string;
-	readonly config: string;
-	readonly store: string;
-	readonly spool: string;
-	/** Segments of the flight recorder. */
-	readonly recorder: string;
-	/** The URL and token of the running node's control API. */
-	readonly control: string;
-	readonly lock: string;
-}
+export type HomePaths = Readonly<ReturnType<typeof homePaths>>;
 
 /** Its mesh key is the content of `mesh.key` when the home was opened. */
 export interface Home extends MeshKey {
@@ -90,31 +46,50 @@ export function emptyHomeAdvice(root: string): string {
 	].join('\n  ');
 }
 
-export function homePaths(folder: string): HomePaths {
+export function homePaths(folder: string) {
 	const root = resolve(folder);
 	return {
 		root,
+		/** Base64 of the libp2p private key protobuf; only on the operator's machine. */
 		operatorKey: join(root, 'operator.key'),
+		/** The peer id of the mesh's first operator key. The roster derives the current keys from it. */
 		operatorId: join(root, 'operator.pub'),
+		/** Base64 of the libp2p private key protobuf. */
 		identityKey: join(root, 'identity.key'),
+		/** The mesh key in use. */
 		meshKey: join(root, 'mesh.key'),
+		/** The mesh keys of rotations. Absent until the first one. */
 		keyring: join(root, 'mesh.keyring'),
+		/** Signed roster, the newest version that this node knows. */
 		roster: join(root, 'roster.cbor'),
+		/** This machine's recent roster edits, to report one that is lost. */
 		rosterEdits: join(root, 'roster-edits.json'),
+		/** The operator's signed settings, such as modes. They outlive a lost store. */
 		settings: join(root, 'settings.cbor'),
+		/** Bootstrap multiaddrs from the join, one per line. */
 		addresses: join(root, 'addresses.txt'),
+		/** The members' last known multiaddrs, one per line. */
 		knownAddresses: join(root, 'known-addresses.txt'),
+		/** Records of the one-step invitations that this node created. */
 		invitations: join(root, 'invitations'),
+		/** The identity of a join that has not finished. */
 		pendingKey: join(root, 'pending.key'),
+		/** Digest of the invitation that this node used. */
 		joined: join(root, 'joined'),
+		/** Digests of the flags that a joining `start` saved in the config. */
 		savedFlags: join(root, 'saved-flags'),
+		/** Test parameters from the mesh. */
 		testParameters: join(root, 'test-params'),
+		/** Where `roster miner senders` creates keys by default. */
 		senderKeys: join(root, 'keys'),
+		/** An empty file. While it exists, the node never searches its machine for a token. */
 		weakTokens: join(root, 'weak-tokens'),
 		config: join(root, 'config.toml'),
 		store: join(root, 'store'),
 		spool: join(root, 'spool'),
+		/** Segments of the flight recorder. */
 		recorder: join(root, 'recorder'),
+		/** The URL and token of the running node's control API. */
 		control: join(root, 'control.json'),
 		lock: join(root, 'lock'),
 	};

@@ -13,10 +13,9 @@ import { isPosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import type { Roster } from '../../../domain/roster.ts';
 import { type Rate, TokenBucket } from '../../../io/libp2p/limits/token-bucket.ts';
-import type { Clock } from '../../../ports/clock.ts';
 import type { Identity } from '../../../ports/identity.ts';
 import type { GossipVerdict } from '../../../ports/mesh.ts';
-import type { Metrics } from '../../../ports/metrics.ts';
+import type { Needs } from '../node-base.ts';
 
 /**
  * Rate limit per statement author. It allows a record every 3 s, repeated claims, and bursts of announcements and
@@ -32,10 +31,8 @@ export const STATEMENT_RUNS = 256;
  */
 export const RELAY_STATEMENTS = { perSecond: 600, burst: 4_500 } as const;
 
-export interface InboundPorts {
+export interface InboundPorts extends Needs<'clock' | 'metrics'> {
 	readonly identity: Identity;
-	readonly clock: Clock;
-	readonly metrics: Metrics;
 }
 
 export interface InboundOptions {

@@ -1,5 +1,6 @@
 /** A manual invitation tells a new machine how to reach the mesh. It is secret, because it contains the mesh key. */
 import { z } from 'zod';
+import { parseJson } from '../../../codec/json-read.ts';
 import type { MeshKey } from '../../../codec/mesh/mesh-key.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { nodeId } from '../../../domain/ids.ts';
@@ -71,13 +72,10 @@ export async function readInvite(file: string): Promise<Invite> {
 }
 
 function parse(text: string, file: string): z.infer<typeof InviteShape> {
-	try {
-		return InviteShape.parse(JSON.parse(text));
-	} catch (error) {
-		if (!(error instanceof SyntaxError) && !(error instanceof z.ZodError)) throw error;
-		// The parser's error quotes the file, so it is not kept as the cause.
-		throw new PosterError('invite-bad', `${file} is not a poster-node invitation`, {
-			advice: 'Create one with: poster-node roster invite --name NAME --roles ROLES --out FILE',
-		});
-	}
+	const content = InviteShape.safeParse(parseJson(text)).data;
+	if (content !== undefined) return content;
+	// The parser's error quotes the file, so it is not kept as the cause.
+	throw new PosterError('invite-bad', `${file} is not a poster-node invitation`, {
+		advice: 'Create one with: poster-node roster invite --name NAME --roles ROLES --out FILE',
+	});
 }

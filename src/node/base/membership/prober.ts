@@ -7,9 +7,7 @@ import type { EffectOf, Event } from '../../../core/api.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Clock } from '../../../ports/clock.ts';
-import type { Mesh } from '../../../ports/mesh.ts';
-import type { Streams } from '../../../ports/streams.ts';
+import type { Needs } from '../node-base.ts';
 import { asRequest } from '../runtime/as-request.ts';
 
 /** How long the result of an indirect probe is cached. */
@@ -18,11 +16,7 @@ export const PROBE_PROTOCOL = '/poster/probe/1';
 const ALIVE = Uint8Array.of(1);
 const SILENT = Uint8Array.of(0);
 
-export interface ProberPorts {
-	readonly mesh: Mesh;
-	readonly streams: Streams;
-	readonly clock: Clock;
-}
+type ProberPorts = Needs<'mesh' | 'streams' | 'clock'>;
 
 export class Prober {
 	readonly #ports: ProberPorts;
@@ -48,11 +42,8 @@ export class Prober {
 	#probeForOthers(target: NodeId): Promise<boolean> {
 		const now = this.#ports.clock.now();
 		for (const [peer, { at }] of this.#recentProbes) if (now - at >= PROBE_REUSE_MS) this.#recentProbes.delete(peer);
-		const recent = this.#recentProbes.get(target);
-		if (recent !== undefined) return recent.alive;
-		const alive = this.#ports.mesh.probe(target, limits.probeMs);
-		this.#recentProbes.set(target, { at: now, alive });
-		return alive;
+		const probe = () => ({ at: now, alive: this.#ports.mesh.probe(target, limits.probeMs) });
+		return this.#recentProbes.getOrInsertComputed(target, probe).alive;
 	}
 
 	/**

@@ -107,8 +107,7 @@ export class SharedValues {
 	}
 
 	#valueOf<T>(schema: z.ZodType<T>, body: Extension): T | undefined {
-		if (!this.#decodeCache.has(body)) this.#decodeCache.set(body, decode(schema, body.data));
-		return this.#decodeCache.get(body) as T | undefined;
+		return this.#decodeCache.getOrInsertComputed(body, () => decode(schema, body.data)) as T | undefined;
 	}
 
 	#send(key: string, data: Uint8Array, epochs: number): OwnValue {

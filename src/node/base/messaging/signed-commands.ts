@@ -88,12 +88,10 @@ export class CommandVerifier {
 		// A command can arrive before the roster that adds its key.
 		if (roster.keyChanges !== this.#keyChanges) this.#results = new WeakMap();
 		this.#keyChanges = roster.keyChanges;
-		const known = this.#results.get(bytes);
-		if (known !== undefined) return known;
-		const keys = [...operatorKeys(roster, this.#firstKey), ...removedKeys(roster)].map(({ id }) => id);
-		const { signer, fields } = unseal(this.#identity, keys, bytes) ?? {};
-		const command = signer && fields ? { ...fields, key: `${fields.name}/${fields.subject}`, signer, bytes } : null;
-		this.#results.set(bytes, command);
-		return command;
+		return this.#results.getOrInsertComputed(bytes, () => {
+			const keys = [...operatorKeys(roster, this.#firstKey), ...removedKeys(roster)].map(({ id }) => id);
+			const { signer, fields } = unseal(this.#identity, keys, bytes) ?? {};
+			return signer && fields ? { ...fields, key: `${fields.name}/${fields.subject}`, signer, bytes } : null;
+		});
 	}
 }

@@ -32,9 +32,6 @@ export function sourceVersion(sources: string): string {
 }
 
 function sourcesIn(sources: string, folder: string): string[] {
-	return readdirSync(join(sources, folder), { withFileTypes: true }).flatMap((entry) => {
-		const path = `${folder}/${entry.name}`;
-		if (entry.isDirectory()) return sourcesIn(sources, path);
-		return entry.name.endsWith('.ts') ? [path] : [];
-	});
+	const names = readdirSync(join(sources, folder), { recursive: true, encoding: 'utf8' });
+	return names.filter((name) => name.endsWith('.ts')).map((name) => `${folder}/${name}`);
 }

@@ -10,9 +10,7 @@ import { nameOf } from '../../../core/membership/index.ts';
 import type { State } from '../../../core/poster.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Clock } from '../../../ports/clock.ts';
-import type { Log } from '../../../ports/log.ts';
-import type { Metrics } from '../../../ports/metrics.ts';
+import type { Telemetry } from '../../../ports/telemetry.ts';
 import type { StartOptions } from '../config/reload/start-options.ts';
 import { coreVersion } from './core-version.ts';
 import type { SegmentHeader } from './format.ts';
@@ -34,11 +32,8 @@ export const RECORDER_RETRY_MS = 60_000;
 /** Timeout of the final flush, so that a hung disk cannot block shutdown. */
 const RECORDER_CLOSE_MS = 2_000;
 
-export interface RecorderPorts {
+export interface RecorderPorts extends Telemetry {
 	readonly folder: SegmentFolder;
-	readonly clock: Clock;
-	readonly log: Log;
-	readonly metrics: Metrics;
 }
 
 export function openRecorder({ version }: StartOptions, ports: RecorderPorts, state: State): Recorder {

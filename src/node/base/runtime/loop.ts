@@ -11,10 +11,8 @@ import { isPosterError } from '../../../domain/errors.ts';
 import type { MonoMs } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Write } from '../../../domain/write.ts';
-import type { Clock } from '../../../ports/clock.ts';
-import type { Log } from '../../../ports/log.ts';
-import type { Metrics } from '../../../ports/metrics.ts';
 import type { Store } from '../../../ports/store.ts';
+import type { Telemetry } from '../../../ports/telemetry.ts';
 import { isInput } from './quarantine.ts';
 
 /** Events processed per fsync. A batch of 64 takes a few milliseconds. */
@@ -27,11 +25,8 @@ const STORE_RETRY_LAST_MS = 5_000;
 /** A slower synced write counts as a stalled store. A busy disk needs tens of milliseconds. */
 export const STORE_SLOW_MS = 1_000;
 
-export interface LoopPorts {
+export interface LoopPorts extends Telemetry {
 	readonly store: Store;
-	readonly clock: Clock;
-	readonly log: Log;
-	readonly metrics: Metrics;
 }
 
 export interface LoopOptions {

@@ -1,8 +1,7 @@
 /** The config of the adapters for lotus-miner and Damocles, and of storage that another system manages. */
 import { z } from 'zod';
-import { isPosterError } from '../../../../domain/errors.ts';
 import { parseListen } from '../../../../miner-protocols/listen.ts';
-import { apiInfo, optionDocs, path, sectionDocs } from './fields.ts';
+import { apiInfo, checked, optionDocs, path, sectionDocs } from './fields.ts';
 
 /** `$NAME` keeps a token out of the config file. Only `start` needs the variable. */
 export const ENV_REFERENCE = /^\$\{?(\w+)\}?$/;
@@ -29,14 +28,7 @@ const minerEndpoints = z
 /** An entry of these lists in a `Config`. `loadConfig` puts the token of `tokenFile` into `url`. */
 export type EndpointEntry = string | { readonly url: string; readonly tokenFile?: string | undefined };
 
-export const listenAddress = z.string().superRefine((text, context) => {
-	try {
-		parseListen(text);
-	} catch (error) {
-		if (!isPosterError(error)) throw error;
-		context.addIssue(error.message);
-	}
-});
+export const listenAddress = checked(parseListen);
 
 /** More options of [storage]. */
 export const foreignStorage = {

@@ -80,7 +80,7 @@ function withoutExponent(value: number): string {
 }
 
 /** A string that `parse` accepts. It stays a string. */
-function checked(parse: (text: string) => unknown): z.ZodString {
+export function checked(parse: (text: string) => unknown): z.ZodString {
 	return z.string().superRefine((text, context) => void parseOrReport(parse, text, context));
 }
 

@@ -55,8 +55,7 @@ function toMultiaddr(text: string): multiaddrs.Multiaddr | undefined {
 	const { multiaddr }: typeof multiaddrs = require('@multiformats/multiaddr');
 	try {
 		return multiaddr(multiaddrText(text));
-	} catch (error) {
-		if (error instanceof Error) return undefined;
-		throw error;
+	} catch {
+		return undefined;
 	}
 }

@@ -45,7 +45,6 @@ test('frames survive the pipe whatever the chunks are', async () => {
 				got,
 				sent.map(({ header, body }) => ({ header: plain(header), body: Buffer.from(body) })),
 			);
-			assert.equal(decoder.idle, true);
 		}),
 	);
 });
