@@ -39,7 +39,7 @@ export function metricsPage(): string {
 function ownSections(): string[] {
 	const source = readFileSync(join(repository, 'src/ports/metric-catalogue.ts'), 'utf8');
 	const sections: { readonly title: string; readonly rows: string[] }[] = [];
-	for (const [, title, name] of source.matchAll(/^\t\/\/ (.*)\.$|^\t(poster_\w+): \{/gm)) {
+	for (const [, title, name] of source.matchAll(/^\t\/\/ (.*)\.$|^\t(poster_\w+):/gm)) {
 		if (title !== undefined) sections.push({ title, rows: [] });
 		else sections.at(-1)?.rows.push(row(name as keyof typeof METRICS));
 	}
