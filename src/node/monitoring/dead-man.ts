@@ -14,7 +14,7 @@
 import { hash } from 'node:crypto';
 import { z } from 'zod';
 import { limits } from '../../domain/limits.ts';
-import type { ValueType } from '../base/messaging/shared-values.ts';
+import { renewedValue } from '../base/messaging/shared-values.ts';
 import type { Incident } from './alarms/incident.ts';
 import type { Receiver } from './notifications/receivers.ts';
 import { type NotificationNeeds, receiversOf } from './notifications/start.ts';
@@ -28,12 +28,7 @@ const TURN_TICKS = 2;
 /**
  * Published while the author's monitoring fails. The subject is a receiver's id. The value is true once it is paged.
  */
-const FAILING: ValueType<boolean> = {
-	name: 'monitoring-failed',
-	schema: z.boolean(),
-	epochs: limits.incidentEpochs,
-	renew: true,
-};
+const FAILING = renewedValue('monitoring-failed', limits.incidentEpochs, z.boolean());
 
 export class DeadMan {
 	readonly #node: NotificationNeeds;

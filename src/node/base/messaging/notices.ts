@@ -12,16 +12,11 @@ import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { isLargeMesh } from '../../../domain/neighbours.ts';
 import type { Tasks } from '../runtime/tasks.ts';
-import type { SharedValues, ValueType } from './shared-values.ts';
+import { renewedValue, type SharedValues } from './shared-values.ts';
 
 export type Topic = 'inventory' | 'miners' | `miners/${number}` | 'history' | 'blocks';
 
-const NOTICES: ValueType<Readonly<Record<string, string>>> = {
-	name: 'notices',
-	schema: z.record(z.string(), z.string()),
-	epochs: limits.operationsEpochs,
-	renew: true,
-};
+const NOTICES = renewedValue('notices', limits.operationsEpochs, z.record(z.string(), z.string()));
 const VERSION_CHARS = 12;
 /** Every member relays each notice. So a large mesh sends one change at once, and collects those that follow it. */
 const LARGE_MESH_PAUSE_MS = 5_000;

@@ -29,9 +29,10 @@ import type { Store } from '../../../ports/store.ts';
 import { isOperatorKey } from '../home/operator-keys.ts';
 import type { Tasks } from '../runtime/tasks.ts';
 import { bytes as Bytes } from './bounds.ts';
-import type { Queries, Query } from './queries.ts';
+import { query } from './fields.ts';
+import type { Queries } from './queries.ts';
 import type { SettingsFile } from './settings-file.ts';
-import type { SharedValues, ValueType } from './shared-values.ts';
+import { renewedValue, type SharedValues } from './shared-values.ts';
 import { CommandVerifier, type OperatorCommand, type SignedCommand } from './signed-commands.ts';
 
 /** Member names. */
@@ -55,18 +56,8 @@ interface Parts {
 }
 
 /** Any member may deliver a command, because the signature authorizes it. */
-export const COMMAND: Query<Uint8Array, null> = {
-	name: 'operator',
-	callers: 'members',
-	request: Bytes,
-	response: z.null(),
-};
-const SETTING: ValueType<Uint8Array> = {
-	name: 'operator',
-	schema: Bytes,
-	epochs: limits.operationsEpochs,
-	renew: true,
-};
+export const COMMAND = query('operator', 'members', Bytes, z.null());
+const SETTING = renewedValue('operator', limits.operationsEpochs, Bytes);
 const STORE_PREFIX = 'operator/';
 /** Holds `#lastOneTimeVersion`. No setting has this key. */
 const LAST_KEY = `${STORE_PREFIX}last`;

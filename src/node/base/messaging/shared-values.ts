@@ -26,6 +26,16 @@ export interface ValueType<T> {
 	readonly renew: boolean;
 }
 
+/** Declares a value that lasts while its author runs, and for `epochs` after its last renewal. */
+export function renewedValue<T>(name: string, epochs: number, schema: z.ZodType<T>): ValueType<T> {
+	return { name, schema, epochs, renew: true };
+}
+
+/** Declares a value that ends `epochs` after it was published. */
+export function expiringValue<T>(name: string, epochs: number, schema: z.ZodType<T>): ValueType<T> {
+	return { name, schema, epochs, renew: false };
+}
+
 export interface SharedValue<T> {
 	readonly author: NodeId;
 	readonly subject: string;

@@ -13,16 +13,11 @@ import { z } from 'zod';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { fitStatement } from '../../base/messaging/bounds.ts';
-import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
+import { expiringValue, type SharedValues } from '../../base/messaging/shared-values.ts';
 
 const schema = z.object({ notifies: z.boolean(), closes: z.array(z.tuple([z.string(), z.int()])) });
 
-const ENDED: ValueType<z.infer<typeof schema>> = {
-	name: 'ended-events',
-	schema,
-	epochs: limits.retentionEpochs,
-	renew: false,
-};
+const ENDED = expiringValue('ended-events', limits.retentionEpochs, schema);
 
 export class EndedEvents {
 	/** True while this node has a receiver. */

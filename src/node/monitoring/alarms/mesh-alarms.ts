@@ -28,7 +28,7 @@ import type { Roster, RosterPeer } from '../../../domain/roster.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { fitStatement } from '../../base/messaging/bounds.ts';
 import { pagesOf } from '../../base/messaging/pages.ts';
-import type { SharedValue, SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
+import { renewedValue, type SharedValue, type SharedValues } from '../../base/messaging/shared-values.ts';
 import { PROFILE } from '../observations/members/profile.ts';
 import type { SetupOf } from '../observations/members/setup.ts';
 import { Absence, type Absent, isolated, type Liveness, memberDown } from './absence.ts';
@@ -57,12 +57,7 @@ const reportSchema = z.object({
 });
 type Report = z.infer<typeof reportSchema>;
 
-const REPORT: ValueType<Report> = {
-	name: 'alarms',
-	schema: reportSchema,
-	epochs: limits.incidentEpochs,
-	renew: true,
-};
+const REPORT = renewedValue('alarms', limits.incidentEpochs, reportSchema);
 
 export interface MeshAlarmsOptions {
 	readonly self: NodeId;

@@ -14,7 +14,7 @@
 import { z } from 'zod';
 import { limits } from '../../../domain/limits.ts';
 import { count, fitStatement, text, wallMs } from '../../base/messaging/bounds.ts';
-import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
+import { renewedValue, type SharedValues } from '../../base/messaging/shared-values.ts';
 import { isFaulty, outlastsCause, overlap } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
@@ -32,12 +32,7 @@ const recordSchema = z.object({
 type LossRecord = z.infer<typeof recordSchema>;
 
 /** The subject is the receiver's id. */
-export const ANNOUNCED_LOSSES: ValueType<LossRecord[]> = {
-	name: 'announced-losses',
-	schema: z.array(recordSchema),
-	epochs: limits.incidentEpochs,
-	renew: true,
-};
+export const ANNOUNCED_LOSSES = renewedValue('announced-losses', limits.incidentEpochs, z.array(recordSchema));
 
 /** What one receiver has not been paged for. */
 export interface Unannounced {

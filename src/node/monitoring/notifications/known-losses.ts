@@ -15,12 +15,11 @@
  * The members that notify publish one record for each miner, and the newest version wins.
  */
 import { z } from 'zod';
-import type { Bitfield } from '../../../domain/bitfield.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { count, fitStatement, text, wallMs } from '../../base/messaging/bounds.ts';
 import { bitfield } from '../../base/messaging/fields.ts';
-import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
+import { expiringValue, renewedValue, type SharedValues } from '../../base/messaging/shared-values.ts';
 import { isFaulty } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
@@ -49,23 +48,13 @@ const knownLoss = (miner: string, sectors: number): Loss => ({
 	changedWallMs: 0,
 });
 
-const LOSSES: ValueType<Loss[]> = {
-	name: 'known-losses',
-	schema: z.array(lossSchema),
-	epochs: limits.incidentEpochs,
-	renew: true,
-};
+const LOSSES = renewedValue('known-losses', limits.incidentEpochs, z.array(lossSchema));
 
 /**
  * Only release 0.8 stored this: the sectors that were faulty before a miner's import, by actor id. They stay known
  * after an upgrade.
  */
-const OLD_FAULTS: ValueType<Bitfield> = {
-	name: 'old-faults',
-	schema: bitfield(2 ** 26),
-	epochs: 2 ** 30,
-	renew: false,
-};
+const OLD_FAULTS = expiringValue('old-faults', 2 ** 30, bitfield(2 ** 26));
 
 export class KnownLosses {
 	readonly #values: Pick<SharedValues, 'publish' | 'list'>;

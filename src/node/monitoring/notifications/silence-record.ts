@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { limits } from '../../../domain/limits.ts';
 import { shownText as text, wallMs } from '../../base/messaging/bounds.ts';
-import type { ValueType } from '../../base/messaging/shared-values.ts';
+import { renewedValue } from '../../base/messaging/shared-values.ts';
 import { incidentFields } from '../alarms/incident.ts';
 import { harmSchema } from './harm.ts';
 
@@ -45,9 +45,4 @@ export const silenceSchema = z.object({
 });
 export type Silence = z.infer<typeof silenceSchema>;
 
-export const SILENCES: ValueType<Silence[]> = {
-	name: 'alert-silences',
-	schema: z.array(silenceSchema),
-	epochs: limits.incidentEpochs,
-	renew: true,
-};
+export const SILENCES = renewedValue('alert-silences', limits.incidentEpochs, z.array(silenceSchema));

@@ -5,7 +5,7 @@ import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import { text, u53 } from '../../base/messaging/bounds.ts';
-import type { ValueType } from '../../base/messaging/shared-values.ts';
+import { expiringValue } from '../../base/messaging/shared-values.ts';
 
 /** `ExpectedLeadersPerEpoch` of the Filecoin spec. */
 const WINS_PER_EPOCH = 5;
@@ -22,12 +22,7 @@ const Chance = z.object({
 export type Chance = Readonly<z.infer<typeof Chance>>;
 
 /** The subject is the miner's address. */
-export const CHANCES: ValueType<Chance> = {
-	name: 'block-chance',
-	schema: Chance,
-	epochs: 3 * limits.blockChanceEpochs,
-	renew: false,
-};
+export const CHANCES = expiringValue('block-chance', 3 * limits.blockChanceEpochs, Chance);
 
 export function expectedBlocks({ microBlocksPerDay, ineligible }: Chance, periodMs: number): number {
 	return ineligible === null ? ((microBlocksPerDay / MILLION) * periodMs) / DAY_MS : 0;

@@ -18,7 +18,7 @@ import { PROGRAM_KINDS } from '../../../domain/program-kinds.ts';
 import type { Http } from '../../../ports/http.ts';
 import { fitStatement } from '../../base/messaging/bounds.ts';
 import { pagesOf } from '../../base/messaging/pages.ts';
-import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
+import { renewedValue, type SharedValues } from '../../base/messaging/shared-values.ts';
 
 export const ProofKind = z.enum(['window', 'winning']);
 export type ProofKind = z.infer<typeof ProofKind>;
@@ -54,12 +54,7 @@ type Values = Pick<SharedValues, 'list' | 'publishPages'>;
 export const WORKERS_FILE = 'software-workers.json';
 
 /** The subject is the miner's actor id. A long list takes several pages. */
-export const WORKER_LISTS: ValueType<WorkerList> = {
-	name: 'software-workers',
-	schema: WorkerList,
-	epochs: limits.operationsEpochs,
-	renew: true,
-};
+export const WORKER_LISTS = renewedValue('software-workers', limits.operationsEpochs, WorkerList);
 
 /** Completes the advice "run …". This command reads the list of workers anew. */
 export const READ_WORKERS =

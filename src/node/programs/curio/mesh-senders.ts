@@ -14,16 +14,11 @@ import { limits } from '../../../domain/limits.ts';
 import { keyFileOf, readKeyFile } from '../../../io/chain/wallets/key-file-wallet.ts';
 import { mounts } from '../../../mounts/index.ts';
 import { servedMinerIds, walletsOf } from '../../base/config/served-miners.ts';
-import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
+import { renewedValue, type SharedValues } from '../../base/messaging/shared-values.ts';
 import { type SetupPorts, setupsIn, UNKNOWN_SETUP } from '../common/setup.ts';
 
 /** The subject is the miner's actor id. The member with the key file need not be the one with Curio's record. */
-const CREATED_SENDER: ValueType<string> = {
-	name: 'created-sender',
-	schema: z.string(),
-	epochs: limits.retentionEpochs,
-	renew: true,
-};
+const CREATED_SENDER = renewedValue('created-sender', limits.retentionEpochs, z.string());
 
 /** How often the key files are read. That is soon enough, because funding a sender and restarting Curio take longer. */
 const READ_PAUSE_MS = 60_000;

@@ -25,7 +25,7 @@ import { minerSoftwareOf } from '../../base/config/resolve/miner-software.ts';
 import { rpcTargets } from '../../base/config/resolve/software-targets.ts';
 import { readNamedFile } from '../../base/home/files.ts';
 import { pagesOf } from '../../base/messaging/pages.ts';
-import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
+import { renewedValue, type SharedValues } from '../../base/messaging/shared-values.ts';
 import {
 	type ProgramSetup,
 	publishSetup,
@@ -52,12 +52,7 @@ const NEEDED_WORKERS_POLL_MS = 60_000;
  * The storage paths of a lotus-miner, so that an alarm can name one that the mesh does not read. The subject is the
  * miner's actor id, and a long list takes several pages.
  */
-const LOTUS_PATHS: ValueType<string[]> = {
-	name: 'lotus-paths',
-	schema: z.array(z.string()),
-	epochs: limits.retentionEpochs,
-	renew: true,
-};
+const LOTUS_PATHS = renewedValue('lotus-paths', limits.retentionEpochs, z.array(z.string()));
 
 const Addresses = z.array(z.string()).nullable();
 const AddressConfig = z.object({

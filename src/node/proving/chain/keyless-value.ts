@@ -2,16 +2,15 @@
 import { z } from 'zod';
 import { KEYLESS } from '../../../codec/mesh/keyless.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { ValueType } from '../../base/messaging/shared-values.ts';
+import { renewedValue } from '../../base/messaging/shared-values.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { Wallets } from './wallets.ts';
 
-const KEYLESS_MINERS: ValueType<readonly number[]> = {
-	name: KEYLESS,
-	schema: z.array(z.int()).max(limits.rosterMiners).readonly(),
-	epochs: limits.operationsEpochs,
-	renew: true,
-};
+const KEYLESS_MINERS = renewedValue(
+	KEYLESS,
+	limits.operationsEpochs,
+	z.array(z.int()).max(limits.rosterMiners).readonly(),
+);
 
 export function publishKeyless({ tasks, values }: Needs<'tasks' | 'values'>, wallet: Wallets): void {
 	tasks.onChange('keyless', limits.operationsPollMs, () => {

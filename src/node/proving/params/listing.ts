@@ -8,7 +8,7 @@ import { type ParameterFile, PUBLISHED_PARAMETERS } from '../../../domain/parame
 import { mounts } from '../../../mounts/index.ts';
 import type { Config } from '../../base/config/config.ts';
 import { text } from '../../base/messaging/bounds.ts';
-import type { Query } from '../../base/messaging/queries.ts';
+import { query } from '../../base/messaging/fields.ts';
 
 export interface ListedFile {
 	readonly name: string;
@@ -16,12 +16,12 @@ export interface ListedFile {
 	readonly digest: string;
 }
 
-export const PARAMETER_LIST: Query<null, ListedFile[]> = {
-	name: 'parameter-list',
-	callers: 'members',
-	request: z.null(),
-	response: z.array(z.object({ name: text, digest: text })).max(limits.queryItems),
-};
+export const PARAMETER_LIST = query(
+	'parameter-list',
+	'members',
+	z.null(),
+	z.array(z.object({ name: text, digest: text })).max(limits.queryItems),
+);
 
 export async function listParameters({ params, testParameters }: Config['proofs']): Promise<ListedFile[]> {
 	const present: ParameterFile[] = [];

@@ -9,7 +9,7 @@ import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { count } from '../../base/messaging/bounds.ts';
 import { hash, miner, proofType } from '../../base/messaging/fields.ts';
-import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
+import { expiringValue, type SharedValues } from '../../base/messaging/shared-values.ts';
 
 const Answered = z.object({ miner, proofType, randomness: hash, sectorCount: count, sectorRoot: hash });
 export type Answered = z.infer<typeof Answered>;
@@ -18,12 +18,7 @@ export type Answered = z.infer<typeof Answered>;
  * The subject is the miner's address, and the value has the requests of its latest challenge. It outlasts that
  * deadline, which closes 80 epochs after the challenge.
  */
-export const ANSWERED: ValueType<Answered[]> = {
-	name: 'answered',
-	schema: z.array(Answered),
-	epochs: 90,
-	renew: false,
-};
+export const ANSWERED = expiringValue('answered', 90, z.array(Answered));
 
 export function answerPublisher(values: Pick<SharedValues, 'publish'>): (request: Answered) => void {
 	const latest = new Map<ActorId, Answered[]>();

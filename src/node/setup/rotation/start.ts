@@ -20,8 +20,8 @@ import { shuffled } from '../../../ports/random.ts';
 import { serve, withBody } from '../../base/control/routes.ts';
 import { restoredFile } from '../../base/home/restored.ts';
 import { bytes, count, list } from '../../base/messaging/bounds.ts';
-import type { Query } from '../../base/messaging/queries.ts';
-import type { ValueType } from '../../base/messaging/shared-values.ts';
+import { query } from '../../base/messaging/fields.ts';
+import { renewedValue } from '../../base/messaging/shared-values.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { isJoining } from '../../monitoring/observations/members/members.ts';
 import { PROFILE } from '../../monitoring/observations/members/profile.ts';
@@ -49,20 +49,15 @@ export const KEY_LATE_MS = 60_000;
 const HELD_KEY_EPOCHS = 200_000;
 
 /** The keys that the answering node's own roster names. That roster also decides whether the caller is a member. */
-export const MESH_KEYS: Query<null, readonly MeshKey[]> = {
-	name: 'mesh-keys',
-	callers: 'members',
-	request: z.null(),
-	response: list(z.object({ meshKey: bytes, keyGeneration: count.min(1).optional() }), limits.rosterOlderMeshKeys + 1),
-};
+export const MESH_KEYS = query(
+	'mesh-keys',
+	'members',
+	z.null(),
+	list(z.object({ meshKey: bytes, keyGeneration: count.min(1).optional() }), limits.rosterOlderMeshKeys + 1),
+);
 
 /** The id of the current key, which its author has stored. */
-const HELD_KEY: ValueType<{ readonly id: string }> = {
-	name: 'mesh-key',
-	schema: z.object({ id: z.string() }),
-	epochs: HELD_KEY_EPOCHS,
-	renew: true,
-};
+const HELD_KEY = renewedValue('mesh-key', HELD_KEY_EPOCHS, z.object({ id: z.string() }));
 
 const NewKeyRequest = z.object({ graceMs: z.int().min(0).max(limits.keyGraceMostMs) });
 

@@ -14,12 +14,13 @@ import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { mapAtOnce } from '../../../../ports/semaphore.ts';
 import { list, u53 } from '../../../base/messaging/bounds.ts';
+import { query } from '../../../base/messaging/fields.ts';
 import type { Topic } from '../../../base/messaging/notices.ts';
 import type { Queries, Query } from '../../../base/messaging/queries.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { withTimeout } from '../../../base/runtime/with-timeout.ts';
 import { type Member, serves } from '../members/members.ts';
-import type { EventChanges, EventLog } from './events.ts';
+import type { EventLog } from './events.ts';
 import { PastEvent } from './past-event.ts';
 import { HistoryRow } from './row.ts';
 import type { Changes, Table } from './table.ts';
@@ -58,12 +59,12 @@ export const HISTORY_CHANGES: Query<number, Changes<HistoryRow>> = {
 	}),
 };
 
-export const EVENT_CHANGES: Query<number, EventChanges> = {
-	name: 'history-events',
-	callers: 'members',
-	request: u53,
-	response: z.object({ events: list(PastEvent, limits.historyEventPage), cursor: u53 }),
-};
+export const EVENT_CHANGES = query(
+	'history-events',
+	'members',
+	u53,
+	z.object({ events: list(PastEvent, limits.historyEventPage), cursor: u53 }),
+);
 
 /**
  * The roles from which sources are chosen, best first. Submitters know the most about what became of a partition. A

@@ -31,7 +31,7 @@ import type { Config } from '../../../base/config/config.ts';
 import { servedMiners, walletsOf } from '../../../base/config/served-miners.ts';
 import { searchesForTokens } from '../../../base/home/home.ts';
 import { SERVICE_HOME } from '../../../base/home/location.ts';
-import type { SharedValues, ValueType } from '../../../base/messaging/shared-values.ts';
+import { renewedValue, type SharedValues } from '../../../base/messaging/shared-values.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { IN_FULL_NODE } from '../../../proving/chain/wallets.ts';
 import type { MinerModes } from '../../../proving/modes/miner-modes.ts';
@@ -63,12 +63,7 @@ const RescueMeans = z.object({
 });
 export type RescueMeans = z.infer<typeof RescueMeans>;
 
-const RESCUE_MEANS: ValueType<RescueMeans> = {
-	name: 'rescue-means',
-	schema: RescueMeans,
-	epochs: limits.operationsEpochs,
-	renew: true,
-};
+const RESCUE_MEANS = renewedValue('rescue-means', limits.operationsEpochs, RescueMeans);
 
 /** Undefined for a member with neither an operator key nor a full node. */
 export type RescueMeansOf = (member: NodeId) => RescueMeans | undefined;

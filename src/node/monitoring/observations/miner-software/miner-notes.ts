@@ -10,12 +10,12 @@ import { isDeepStrictEqual } from 'node:util';
 import type { z } from 'zod';
 import { type ActorId, actorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
-import type { ValueType } from '../../../base/messaging/shared-values.ts';
+import { renewedValue, type ValueType } from '../../../base/messaging/shared-values.ts';
 import type { Needs } from '../../../base/node-base.ts';
 
 /** Each note is stored as a shared value whose subject is the miner's actor id. */
 export function noteType<T>(name: string, schema: z.ZodType<T>): ValueType<T> {
-	return { name, schema, epochs: limits.incidentEpochs, renew: true };
+	return renewedValue(name, limits.incidentEpochs, schema);
 }
 
 /** This node's own notes. */

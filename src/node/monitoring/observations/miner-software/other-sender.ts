@@ -14,9 +14,8 @@ import { minerAddress } from '../../../../codec/chain/address.ts';
 import { PROVING_PERIOD_EPOCHS } from '../../../../domain/chain-timing.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
-import type { SharedValues, ValueType } from '../../../base/messaging/shared-values.ts';
+import { renewedValue, type SharedValues } from '../../../base/messaging/shared-values.ts';
 import type { HistoryRow } from '../history/row.ts';
-import { noteType } from './miner-notes.ts';
 
 const OtherSender = z.object({
 	/** The close of the last deadline in which the other program has landed a proof. */
@@ -33,10 +32,7 @@ const OtherSender = z.object({
 export type OtherSender = z.infer<typeof OtherSender>;
 
 /** A dead member cannot forget a landing, so its note expires. */
-export const OTHER_SENDERS: ValueType<OtherSender> = {
-	...noteType('other-sender', OtherSender),
-	epochs: limits.retentionEpochs,
-};
+export const OTHER_SENDERS = renewedValue('other-sender', limits.retentionEpochs, OtherSender);
 
 export function otherSenderNotes(values: Pick<SharedValues, 'list'>, miner: ActorId): OtherSender[] {
 	return values.list(OTHER_SENDERS).flatMap(({ subject, value }) => (subject === String(miner) ? value : []));

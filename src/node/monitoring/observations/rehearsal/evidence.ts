@@ -4,7 +4,7 @@
  */
 import { z } from 'zod';
 import { limits } from '../../../../domain/limits.ts';
-import type { ValueType } from '../../../base/messaging/shared-values.ts';
+import { renewedValue } from '../../../base/messaging/shared-values.ts';
 
 const Outcome = z.object({
 	/**
@@ -39,12 +39,7 @@ const Evidence = z.object({
 export type Evidence = z.infer<typeof Evidence>;
 
 /** The subject is the miner's address. */
-export const EVIDENCE: ValueType<Evidence> = {
-	name: 'rehearsal',
-	schema: Evidence,
-	epochs: limits.operationsEpochs,
-	renew: true,
-};
+export const EVIDENCE = renewedValue('rehearsal', limits.operationsEpochs, Evidence);
 
 /**
  * The outcomes for a miner, among one member's evidence by subject. A member's updates arrive one by one, so meanwhile a

@@ -21,7 +21,7 @@ import type { ActorId } from '../../../../../domain/ids.ts';
 import { limits } from '../../../../../domain/limits.ts';
 import { hasSender } from '../../../../../domain/roster.ts';
 import type { Chain } from '../../../../../ports/chain.ts';
-import type { SharedValues, ValueType } from '../../../../base/messaging/shared-values.ts';
+import { renewedValue, type SharedValues, type ValueType } from '../../../../base/messaging/shared-values.ts';
 import type { Account, Accounts } from '../../../../programs/common/program.ts';
 
 /** A token without write permission cannot ask the wallet. It is tried again after this long. */
@@ -45,12 +45,7 @@ interface Key {
 const SIGNING_OWNER: ValueType<string> = { name: 'signing-owner', schema: z.string(), epochs: 2 * 2_880, renew: false };
 
 /** The accounts of a miner that the author sees in the program's wallet. The subject is the miner's actor id. */
-const WALLET_KEYS: ValueType<string[]> = {
-	name: 'wallet-keys',
-	schema: z.array(z.string()),
-	epochs: limits.retentionEpochs,
-	renew: true,
-};
+const WALLET_KEYS = renewedValue('wallet-keys', limits.retentionEpochs, z.array(z.string()));
 
 export class AccountReader {
 	readonly #chain: Chain;

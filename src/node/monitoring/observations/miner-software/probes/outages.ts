@@ -12,7 +12,7 @@ import { z } from 'zod';
 import { Bitfield, unionOf } from '../../../../../domain/bitfield.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
 import { bitfield } from '../../../../base/messaging/fields.ts';
-import type { SharedValues, ValueType } from '../../../../base/messaging/shared-values.ts';
+import { renewedValue, type SharedValues } from '../../../../base/messaging/shared-values.ts';
 import type { Needs } from '../../../../base/node-base.ts';
 
 /** The runs of sector numbers that fit in one statement. */
@@ -31,14 +31,10 @@ export type Skips = z.infer<typeof Skips>;
 /**
  * Exists from the first probe that finds a miner's software unable to do all its work. It has no sectors if the software
  * sends no proofs. The subject is the miner's actor id.
+ *
+ * A member that dies during an outage cannot report the repair, so its statement must expire soon.
  */
-const OUTAGES: ValueType<Skips> = {
-	name: 'software-outage',
-	schema: Skips,
-	// A member that dies during an outage cannot report the repair, so its statement must expire soon.
-	epochs: 60,
-	renew: true,
-};
+const OUTAGES = renewedValue('software-outage', 60, Skips);
 
 /** A shared value has a size limit, so a large `certain` loses its last runs. `bounds` has each run's start and end. */
 export function skipsOf(certain: Bitfield, possible = certain): Skips {

@@ -9,15 +9,14 @@
 import { z } from 'zod';
 import type { ActorId, NodeId } from '../../../../../domain/ids.ts';
 import { limits } from '../../../../../domain/limits.ts';
-import type { SharedValues, ValueType } from '../../../../base/messaging/shared-values.ts';
+import { renewedValue, type SharedValues } from '../../../../base/messaging/shared-values.ts';
 
 /** By part: the miners for which one of the member's last two probes passed. */
-export const PASSED_PROBES: ValueType<Record<string, number[]>> = {
-	name: 'software-probes',
-	schema: z.record(z.string(), z.array(z.int())),
-	epochs: limits.operationsEpochs,
-	renew: true,
-};
+export const PASSED_PROBES = renewedValue(
+	'software-probes',
+	limits.operationsEpochs,
+	z.record(z.string(), z.array(z.int())),
+);
 
 export type HasPassed = (member: NodeId, part: string, miner: ActorId) => boolean;
 

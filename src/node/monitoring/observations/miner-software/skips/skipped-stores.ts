@@ -16,7 +16,7 @@ import { z } from 'zod';
 import { type ActorId, actorId } from '../../../../../domain/ids.ts';
 import { isLoopback } from '../../../../../miner-protocols/listen.ts';
 import { fitStatement } from '../../../../base/messaging/bounds.ts';
-import type { SharedValues, ValueType } from '../../../../base/messaging/shared-values.ts';
+import { expiringValue, type SharedValues } from '../../../../base/messaging/shared-values.ts';
 import type { Needs } from '../../../../base/node-base.ts';
 import { setupsIn } from '../../../../programs/common/setup.ts';
 import type { MemberDirectory } from '../../members/members.ts';
@@ -39,12 +39,7 @@ export type StoreSkip = Readonly<z.infer<typeof StoreSkip>>;
 export type MinerSkip = StoreSkip & { readonly miner: ActorId };
 
 /** The subject is the miner's actor id. */
-const SKIPPED_STORES: ValueType<readonly StoreSkip[]> = {
-	name: 'skipped-stores',
-	schema: z.array(StoreSkip),
-	epochs: 2 ** 30,
-	renew: false,
-};
+const SKIPPED_STORES = expiringValue('skipped-stores', 2 ** 30, z.array(StoreSkip));
 
 const TOO_MANY_STORES =
 	'the miner software has skipped sectors in more stores than can be recorded; check its log for skips after the alarm ends';

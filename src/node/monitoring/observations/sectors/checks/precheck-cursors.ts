@@ -12,7 +12,7 @@ import { z } from 'zod';
 import type { ActorId } from '../../../../../domain/ids.ts';
 import { limits } from '../../../../../domain/limits.ts';
 import { count, list } from '../../../../base/messaging/bounds.ts';
-import type { SharedValues, ValueType } from '../../../../base/messaging/shared-values.ts';
+import { expiringValue, type SharedValues } from '../../../../base/messaging/shared-values.ts';
 import type { DeadlineSectors, MinerState, PrecheckCoverage } from '../api.ts';
 
 /** The cursors are shared at most this often, which is the progress that a restart can lose. */
@@ -44,12 +44,11 @@ const Cursor = z.object({
 export type Cursor = z.infer<typeof Cursor>;
 
 /** The subject is the miner's actor id. */
-const CURSORS: ValueType<Cursor[]> = {
-	name: 'precheck',
-	schema: list(Cursor, limits.queryItems) as z.ZodType<Cursor[]>,
-	epochs: PRECHECK_CURSOR_EPOCHS,
-	renew: false,
-};
+const CURSORS = expiringValue(
+	'precheck',
+	PRECHECK_CURSOR_EPOCHS,
+	list(Cursor, limits.queryItems) as z.ZodType<Cursor[]>,
+);
 
 export class PrecheckCursors {
 	readonly #values: Pick<SharedValues, 'list' | 'publish'>;
