@@ -1,11 +1,7 @@
 import assert from 'node:assert/strict';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { once } from 'node:events';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { createServer, type RequestListener } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { rm } from 'node:fs/promises';
+import type { RequestListener } from 'node:http';
 import { type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { connectControl, findControl } from '../../../../src/cli/client/control-client.ts';
@@ -13,22 +9,7 @@ import { compute } from '../../../../src/cli/commands/compute.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { homePaths } from '../../../../src/node/base/home/home.ts';
 import { lockHome } from '../../../../src/node/base/home/lock.ts';
-
-/** A home whose control.json names a port where `listener` answers. */
-async function home(t: TestContext, listener: RequestListener): Promise<string> {
-	const root = await mkdtemp(join(tmpdir(), 'poster-control-client-'));
-	const server = createServer(listener).listen(0, '127.0.0.1');
-	await once(server, 'listening');
-	t.after(async () => {
-		server.closeAllConnections();
-		server.close();
-		await rm(root, { recursive: true });
-	});
-	const { port } = server.address() as AddressInfo;
-	const content = { url: `http://127.0.0.1:${port}`, token: 'aa', pid: 4711 };
-	await writeFile(homePaths(root).control, JSON.stringify(content), { mode: 0o600 });
-	return root;
-}
+import { controlHome } from '../control-home.ts';
 
 const others: Readonly<Record<string, RequestListener>> = {
 	'a web page': (_, response) => response.end('<html></html>'),
@@ -47,23 +28,23 @@ const others: Readonly<Record<string, RequestListener>> = {
 
 for (const [what, listener] of Object.entries(others)) {
 	test(`${what} on a killed node's port is not mistaken for the node`, async (t) => {
-		const root = await home(t, listener);
+		const root = await controlHome(t, listener);
 		assert.equal(await findControl(root), undefined);
 		await assert.rejects(connectControl(root), { code: 'node-not-running' });
 	});
 }
 
 /** A node whose time to answer ends as soon as it has begun its response with `begin`. */
-function busyHome(
-	t: TestContext,
-	begin: (...args: Parameters<RequestListener>) => unknown = () => undefined,
-): Promise<string> {
+function busyHome(t: TestContext, begin = (_request, _response): unknown => undefined): Promise<string> {
 	let timeout = new AbortController();
 	t.mock.method(AbortSignal, 'timeout', () => {
 		timeout = new AbortController();
 		return timeout.signal;
 	});
-	return home(t, (request, response) => void Promise.resolve(begin(request, response)).then(() => timeout.abort()));
+	return controlHome(
+		t,
+		(request, response) => void Promise.resolve(begin(request, response)).then(() => timeout.abort()),
+	);
 }
 
 const BUSY = { code: 'node-not-running', message: /did not answer/, advice: /4711/ };
@@ -88,7 +69,7 @@ test('a node that pauses within its answer is not taken for a stopped one', asyn
 });
 
 test('nobody is told to start a node that is starting', async (t) => {
-	const root = await home(t, assert.fail);
+	const root = await controlHome(t, assert.fail);
 	await rm(homePaths(root).control);
 	await lockHome(homePaths(root).lock);
 	await assert.rejects(connectControl(root), { code: 'node-not-running', advice: /may be starting/ });
@@ -97,7 +78,7 @@ test('nobody is told to start a node that is starting', async (t) => {
 });
 
 test('the client finds the node that wrote control.json and passes its errors through', async (t) => {
-	const root = await home(t, (request, response) => {
+	const root = await controlHome(t, (request, response) => {
 		if (request.url === '/status') response.end('{"pid":4711}');
 		else response.writeHead(409).end('{"error":{"code":"compute-no-chain","message":"no","advice":"a node"}}');
 	});
@@ -112,7 +93,7 @@ test('starting a dry run may take longer than the default request timeout', asyn
 		waits.push({ ms, end });
 		return end.signal;
 	});
-	const root = await home(t, (request, response) => {
+	const root = await controlHome(t, (request, response) => {
 		if (request.url === '/status') return response.end('{"pid":4711}');
 		const forgotten = { error: { code: 'compute-unknown', message: 'no such run', advice: null } };
 		if (request.method === 'GET') return response.writeHead(404).end(JSON.stringify(forgotten));

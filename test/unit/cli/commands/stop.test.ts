@@ -1,33 +1,18 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:http';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { test } from 'node:test';
-import { homePaths } from '../../../../src/node/base/home/home.ts';
 import { cli } from '../../../support/cli.ts';
+import { controlHome } from '../control-home.ts';
 
 /** A home whose node has only these routes. */
-async function homeWith(t, routes) {
-	const server = createServer(({ url }, response) => {
+function homeWith(t, routes) {
+	return controlHome(t, ({ url }, response) => {
 		const [path] = url.split('?');
 		if (path === '/events') response.flushHeaders();
 		else if (path in routes) {
 			const answer = routes[path]();
 			response.writeHead(answer.error ? 500 : 200).end(JSON.stringify(answer));
 		} else response.writeHead(404).end('{"error":{"code":"control-not-found","message":"no such path","advice":null}}');
-	}).listen(0, '127.0.0.1');
-	await once(server, 'listening');
-	const home = await mkdtemp(join(tmpdir(), 'poster-stop-'));
-	t.after(async () => {
-		server.closeAllConnections();
-		server.close();
-		await rm(home, { recursive: true });
 	});
-	const control = { url: `http://127.0.0.1:${server.address().port}`, token: 'aa', pid: 4711 };
-	await writeFile(homePaths(home).control, JSON.stringify(control), { mode: 0o600 });
-	return home;
 }
 
 test('a drain needs --force if no safe interval begins soon, unless the deadlines are unknown', async (t) => {

@@ -45,14 +45,7 @@ test('an invalid genesis file gets a specific error', () => {
 		[{ miners: [{ ...miner, sectors: [{ ...sector, commR: 'ff' }] }] }, /64 hex digits/],
 		[{ miners: [miner], polcy: {} }, /polcy/],
 	] as const) {
-		assert.throws(
-			() => parseGenesis(content, 'x'),
-			(error: Error & { code?: string }) => {
-				assert.equal(error.code, 'devnet-genesis');
-				assert.match(error.message, complaint);
-				return true;
-			},
-		);
+		assert.throws(() => parseGenesis(content, 'x'), { code: 'devnet-genesis', message: complaint });
 	}
 });
 
@@ -144,9 +137,7 @@ test('each failed check fails the demo', () => {
 test('a takeover is the first claim by another node after the kill', () => {
 	const observer = new Observer();
 	const take = (node: string, type: string, wallMs: number): void =>
-		observer.take({ type, wallMs, facts: { work: 'w', partition: 3 } }, { name: node } as Parameters<
-			Observer['take']
-		>[1]);
+		observer.take({ type, wallMs, facts: { work: 'w', partition: 3 } }, { name: node });
 	take('prover-1', 'claim', 100);
 	take('prover-2', 'claim', 150);
 	take('prover-1', 'claim', 210);

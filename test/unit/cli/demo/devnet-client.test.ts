@@ -1,11 +1,8 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { json } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { DevnetClient } from '../../../../src/cli/demo/devnet-client.ts';
 import { actorId, deadlineIndex } from '../../../../src/domain/ids.ts';
+import { jsonServer } from '../../../support/fakes/json-server.ts';
 
 test('a dispute counts as survived only if the proof verified', async (t) => {
 	/** Of three disputes, one finds a valid proof and one finds no proof. Both exit with code 16. */
@@ -21,18 +18,8 @@ test('a dispute counts as survived only if the proof verified', async (t) => {
 		'Filecoin.MpoolPush': () => ({ '/': 'cid' }),
 		'Filecoin.StateWaitMsg': () => ({ Receipt: { ExitCode: 16 }, Height: 1 }),
 	};
-	const answer = (body: unknown): string =>
-		JSON.stringify({ result: answers[(body as { method: string }).method]?.() });
-	const server = createServer((request, response) => {
-		json(request).then(
-			(body) => response.end(answer(body)),
-			(error: Error) => response.destroy(error),
-		);
-	});
-	server.listen(0, '127.0.0.1');
-	await once(server, 'listening');
-	t.after(() => server.close());
-	const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+	const { url, close } = await jsonServer(({ method }) => ({ status: 200, json: { result: answers[method]?.() } }));
+	t.after(close);
 	const faucet = 'f134buwikwmjplvsoy67d26ypp6q5ekhu7qap6hwq';
 	const desk = new DevnetClient({ url, urls: [url], dir: '', testParameters: '', faucet, miners: [] }, 'token');
 	assert.deepEqual(await desk.disputeAll(actorId(1000), deadlineIndex(0)), { made: 3, survived: 1, lost: 1 });

@@ -80,25 +80,11 @@ test('an unsent proof shows its reason, and a late one shows as missed', () => {
 	);
 });
 
-/** Renders with colors enabled. */
-function coloured(render: () => string): string {
-	const { env } = process;
-	const before = { ...env };
-	env['FORCE_COLOR'] = '1';
-	try {
-		return render();
-	} finally {
-		delete env['FORCE_COLOR'];
-		Object.assign(env, before);
-	}
-}
-
-test('the time left is red when it is short and no message has been sent', () => {
+test('the time left is red when it is short and no message has been sent', (t) => {
+	t.mock.property(process, 'env', { ...process.env, FORCE_COLOR: '1' });
 	const isRed = (change: Partial<ItemView>): boolean => {
 		const report = claimsReport(view([item({ epochsLeft: 4, ...change })]), 'n');
-		return coloured(() => renderClaims(report))
-			.replaceAll(' ', '')
-			.includes('\u001b[31m2m00s');
+		return renderClaims(report).replaceAll(' ', '').includes('\u001b[31m2m00s');
 	};
 	assert.equal(isRed({}), true);
 	assert.equal(isRed({ epochsLeft: 40 }), false);
@@ -123,11 +109,10 @@ const facts: NodeFacts = {
 	storeStalledMs: 0,
 };
 
+const statusOf = (change: Partial<NodeFacts>) => renderStatus(statusReport(view([]), { ...facts, ...change }, 1), 0);
+
 test('status names the miners that the config has and the roster lacks', () => {
-	const minerLines = (unnamedMiners: readonly string[]): readonly string[] =>
-		lines(renderStatus(statusReport(view([]), { ...facts, unnamedMiners }, 1), 0)).filter((line) =>
-			/^Miners/.test(line),
-		);
+	const minerLines = (unnamedMiners) => lines(statusOf({ unnamedMiners })).filter((line) => /^Miners/.test(line));
 	assert.deepEqual(minerLines([]), []);
 	assert.deepEqual(minerLines(['f01001', 'f09999']), [
 		'Miners     f01001, f09999 NOT IN THE ROSTER: listed in submitter.miners but ignored',
@@ -135,8 +120,7 @@ test('status names the miners that the config has and the roster lacks', () => {
 });
 
 test('status shows the sector count and warns when it is zero', () => {
-	const told = (sectors: number | null): string | undefined =>
-		lines(renderStatus(statusReport(view([]), { ...facts, sectors }, 1), 0)).find((line) => /^Sectors/.test(line));
+	const told = (sectors) => lines(statusOf({ sectors })).find((line) => /^Sectors/.test(line));
 	assert.equal(told(null), undefined);
 	assert.equal(told(12), 'Sectors    12 served by this node');
 	assert.match(told(0) ?? '', /NONE FOUND.*\[storage\]/);
@@ -248,16 +232,9 @@ test('a run shows the time of each step per partition, and that nothing was sent
 });
 
 test('status lists a role that the roster does not grant apart from the effective roles', () => {
-	const report = statusReport(
-		view([]),
-		{
-			...facts,
-			inactiveRoles: ['submitter'],
-			modes: [{ miner: 'f01000', mode: 'active', sender: 'f3a', known: true }],
-		},
-		1,
-	);
-	assert.match(renderStatus(report, 0), /^Roles +prover \(.*NOT GRANTED BY THE ROSTER: submitter\)$/m);
+	const modes = [{ miner: 'f01000', mode: 'active', sender: 'f3a', known: true }];
+	const text = statusOf({ inactiveRoles: ['submitter'], modes });
+	assert.match(text, /^Roles +prover \(.*NOT GRANTED BY THE ROSTER: submitter\)$/m);
 });
 
 test('200 members fit on a screen, and the one that is down comes first', () => {
