@@ -1,12 +1,10 @@
 /** A reload moves a node between two full nodes, each of which mines its own copy of the chain. */
 
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { limits } from '../../../../../src/domain/limits.ts';
-import { RpcEndpoint } from '../../../../../src/io/chain/calls/rpc-endpoint.ts';
 import { LotusChain } from '../../../../../src/io/chain/lotus-chain.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { LiveConfig } from '../../../../../src/node/base/config/reload/live-config.ts';
@@ -14,12 +12,14 @@ import { followChainSettings } from '../../../../../src/node/proving/chain/chain
 import { LoanFile } from '../../../../../src/node/proving/chain/loan-file.ts';
 import { startChain } from '../../../../support/chain-bench.ts';
 import { BENCH_MINER } from '../../../../support/devnet-bench.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
+import { block } from './full-nodes.ts';
 
 async function setup(t: TestContext, section = '') {
 	const benches = [await startChain(BENCH_MINER), await startChain(BENCH_MINER)];
 	const [first, second] = benches.map(({ devnet }) => devnet);
-	const folder = await mkdtemp(join(tmpdir(), 'poster-chain-settings-'));
+	const folder = temporaryFolder('poster-chain-settings-', t);
 	const permission = section === '' ? 'read' : 'sign';
 	const saveToken = (name, token) => writeFile(join(folder, name), token, { mode: 0o600 });
 	await Promise.all([saveToken('0', first.tokens[permission]), saveToken('1', second.tokens[permission])]);
@@ -40,7 +40,6 @@ async function setup(t: TestContext, section = '') {
 		}
 	})();
 	t.after(() => Promise.all([chain.close(), following, ...benches.map(({ close }) => close())]));
-	t.after(() => rm(folder, { recursive: true }));
 	const settings = new LiveConfig(configOf(first));
 	const loanFile = await LoanFile.open(folder);
 	followChainSettings(
@@ -99,14 +98,7 @@ test('a token file is read again, and a refused token changes nothing', async (t
 
 test('a submitter may add a full node whose proxy hides the market', async (t) => {
 	const { first, second, reload } = await setup(t, '[submitter]\nwallets = ["node"]');
-	const { call } = RpcEndpoint.prototype;
-	const blocked = t.mock.method(RpcEndpoint.prototype, 'call', function (request, signal) {
-		return call.call(
-			this,
-			{ ...request, method: request.method.replace('ChainGetMessagesInTipset', 'Blocked') },
-			signal,
-		);
-	});
+	const blocked = block(t, 'ChainGetMessagesInTipset');
 	assert.ok((await reload(first, second)).applied.includes('chain.fallback'));
-	assert.ok(blocked.mock.calls.some(({ arguments: [{ method }] }) => method === 'ChainGetMessagesInTipset'));
+	assert.ok(blocked.calls.some(({ arguments: [{ method }] }) => method === 'ChainGetMessagesInTipset'));
 });

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
-import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, deadlineIndex } from '../../../../../src/domain/ids.ts';
 import { makeDryRun } from '../../../../../src/node/proving/chain/dry-run.ts';
 import type { DuePartitions } from '../../../../../src/node/proving/chain/due-partitions.ts';
@@ -26,10 +25,9 @@ async function emptyRun(faulty: readonly number[]): Promise<number> {
 
 test('a deadline whose sectors are all faulty is not reported as empty', async () => {
 	assert.equal(await emptyRun([]), 0);
-	await assert.rejects(emptyRun([4, 5]), (error) => {
-		assert.ok(isPosterError(error, 'compute-faulty'));
-		assert.match(error.message, /all 2 sectors of deadline 3 are faulty/);
-		assert.match(error.advice ?? '', /Declare them recovered/);
-		return true;
+	await assert.rejects(emptyRun([4, 5]), {
+		code: 'compute-faulty',
+		message: /all 2 sectors of deadline 3 are faulty/,
+		advice: /Declare them recovered/,
 	});
 });

@@ -13,10 +13,11 @@ import { memoryMetrics } from '../../../../support/memory-metrics.ts';
 import { hurried, systemClock } from '../../../../support/system-clock.ts';
 import { until } from '../../../../support/until.ts';
 
-function following(heads: Chain['heads'], head?: Chain['head'], events: Event[] = []): ChainFollower {
+/** A follower of this fake full node. By default it has no miners, and its clock rushes. */
+function following(chain: Partial<Chain>, options = {}, clock = rushed): ChainFollower {
 	return new ChainFollower(
-		{ chain: { heads, head } as Chain, clock: rushed, log: memoryLog(), metrics: memoryMetrics() },
-		{ views: {} as ViewReader, miners: () => [], readsPool: false, enqueue: (event) => events.push(event) },
+		{ chain, clock, log: memoryLog(), metrics: memoryMetrics() },
+		{ views: {}, miners: () => [], readsPool: false, enqueue: () => undefined, ...options },
 	);
 }
 
@@ -33,12 +34,7 @@ function tipSetAt(height: number): TipSet {
 }
 
 /** A follower whose heads the test supplies. `read` stands in for the full node. */
-function watching(
-	t: TestContext,
-	miners: readonly number[],
-	read: (miner: number, height: number) => Promise<void>,
-	whyNoneServes?,
-) {
+function watching(t: TestContext, miners: number[], read: (miner: number) => Promise<void>, whyNoneServes?) {
 	const lost: number[] = [];
 	const heads: TipSet[] = [];
 	let told = Promise.withResolvers<void>();
@@ -53,28 +49,20 @@ function watching(
 	const views: string[] = [];
 	const reader: Partial<ViewReader> = {
 		read: async ({ miner, head }) => {
-			await read(miner, head.height);
+			await read(miner);
 			return { miner, epoch: head.height, challenges: [], sender: {} } as ChainView;
 		},
 	};
-	const follower = new ChainFollower(
-		{
-			chain: chain as Chain,
-			clock: { ...hurried(5), now: systemClock.now },
-			log: memoryLog(),
-			metrics: memoryMetrics(),
+	const options = {
+		views: reader,
+		miners: () => miners.map((id) => ({ miner: actorId(id), sender: `t0${id}` })),
+		whyNoneServes,
+		enqueue: (event) => {
+			if (event.type === 'chain-view') views.push(`${event.view.miner}@${event.view.epoch}`);
+			if (event.type === 'chain-lost') lost.push(views.length);
 		},
-		{
-			views: reader as ViewReader,
-			miners: () => miners.map((id) => ({ miner: actorId(id), sender: `t0${id}` })),
-			readsPool: false,
-			whyNoneServes,
-			enqueue: (event) => {
-				if (event.type === 'chain-view') views.push(`${event.view.miner}@${event.view.epoch}`);
-				if (event.type === 'chain-lost') lost.push(views.length);
-			},
-		},
-	);
+	};
+	const follower = following(chain, options, hurried(5));
 	const tell = (height: number): void => {
 		heads.push(tipSetAt(height));
 		told.resolve();
@@ -156,16 +144,8 @@ test('a failed mpool read shows in the view, and a successful one is reused', as
 			return { challenges: [], sender: {} } as ChainView;
 		},
 	};
-	const events: Event[] = [];
-	const follower = new ChainFollower(
-		{ chain: chain as Chain, clock: hurried(5), log: memoryLog(), metrics: memoryMetrics() },
-		{
-			views: reader as ViewReader,
-			miners: () => [{ miner: actorId(1001), sender: 't01001' }],
-			readsPool: true,
-			enqueue: (event) => events.push(event),
-		},
-	);
+	const miners = () => [{ miner: actorId(1001), sender: 't01001' }];
+	const follower = following(chain, { views: reader, miners, readsPool: true }, hurried(5));
 	follower.start(assert.ifError);
 	t.after(() => follower.stop());
 	await until('it is read with its pool', () => pools.length === 3);
@@ -175,9 +155,10 @@ test('a failed mpool read shows in the view, and a successful one is reused', as
 test('an unexpected error in the follower is fatal', async () => {
 	const bug = new TypeError('a bug');
 	const failed = Promise.withResolvers<unknown>();
-	const follower = following(() => {
+	const heads = () => {
 		throw bug;
-	});
+	};
+	const follower = following({ heads });
 	follower.start(failed.resolve);
 	assert.equal(await failed.promise, bug);
 	await follower.stop();
@@ -186,10 +167,8 @@ test('an unexpected error in the follower is fatal', async () => {
 test('errors caused by shutdown are not fatal', async () => {
 	const failures: unknown[] = [];
 	const asked = Promise.withResolvers<void>();
-	const follower = following(silent, () => {
-		asked.resolve();
-		return new Promise(() => undefined);
-	});
+	const head = () => new Promise(() => asked.resolve());
+	const follower = following({ heads: silent, head });
 	follower.start((error) => failures.push(error));
 	await asked.promise;
 	await follower.stop();
@@ -208,7 +187,7 @@ test('a slow ChainHead reply does not undo a newer head from the subscription', 
 		await until('the subscription has delivered', () => events.length > 0);
 		return tipSetAt(height);
 	};
-	const follower = following(heads, head, events);
+	const follower = following({ heads, head }, { enqueue: (event) => events.push(event) });
 	follower.start(assert.ifError);
 	t.after(() => follower.stop());
 	await until('the reply was handled', () => polls > 1);

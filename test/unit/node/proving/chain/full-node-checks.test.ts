@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { RpcEndpoint } from '../../../../../src/io/chain/calls/rpc-endpoint.ts';
 import { LotusChain } from '../../../../../src/io/chain/lotus-chain.ts';
-import { rpcCall } from '../../../../../src/io/chain/rpc/json-rpc.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { Tasks } from '../../../../../src/node/base/runtime/tasks.ts';
 import { startFullNodeChecks, TOKEN_CHECK_MS } from '../../../../../src/node/proving/chain/full-node-checks.ts';
@@ -13,6 +11,7 @@ import { BENCH_MINER } from '../../../../support/devnet-bench.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { silentLog } from '../../../../support/silent-log.ts';
 import { until } from '../../../../support/until.ts';
+import { block, setGateway } from './full-nodes.ts';
 
 const submitter = (wallet: string) => `[submitter]\nminers = [{ miner = "f01000", wallet = "${wallet}" }]`;
 
@@ -82,34 +81,30 @@ test('a changed token file is used only if it works, and is a warning otherwise'
 
 test('a sole full node that is a gateway raises a critical alarm that names the missing methods', async (t) => {
 	const { devnet, alarms, nextCheck } = await watch(t, submitter('node'), 'sign');
-	const setGateway = async (isGateway) => {
-		const body = JSON.stringify(rpcCall('Devnet.SetGateway', [0, isGateway]));
-		await fetch(devnet.url, { method: 'POST', headers: { authorization: `Bearer ${devnet.tokens.admin}` }, body });
+	const checkAs = async (isGateway) => {
+		await setGateway(devnet, isGateway);
 		await nextCheck();
 		await nextCheck();
 	};
-	await setGateway(true);
+	await checkAs(true);
 	const methods =
 		'StateMinerPartitions,StateMinerSectors,StateGetRandomnessFromBeacon,StateGetRandomnessFromTickets,WalletSignMessage';
 	assert.partialDeepStrictEqual(alarms.list(), [
 		{ code: 'full-node-unusable', facts: { methods, severity: 'critical' } },
 	]);
-	await setGateway(false);
+	await checkAs(false);
 	assert.deepEqual(alarms.list(), []);
 });
 
 for (const method of ['GasEstimateMessageGas', 'GasEstimateGasPremium', 'ChainGetMessagesInTipset']) {
 	test(`a submitter warns while a proxy blocks ${method}`, async (t) => {
-		const call = RpcEndpoint.prototype.call;
-		const blocked = t.mock.method(RpcEndpoint.prototype, 'call', function (request, signal) {
-			return call.call(this, request.method === method ? { ...request, method: 'Blocked' } : request, signal);
-		});
+		const blocked = block(t, method);
 		const { alarms, nextCheck } = await watch(t, submitter('key'), 'write');
 		await nextCheck();
 		const [{ code, facts }] = alarms.list();
 		assert.deepEqual([code, facts['methods'], facts['severity'] === 'critical'], ['full-node-unusable', method, false]);
 		assert.match(facts['reason'], /Proofs still land/);
-		blocked.mock.restore();
+		blocked.restore();
 		await nextCheck();
 		assert.deepEqual(alarms.list(), []);
 	});

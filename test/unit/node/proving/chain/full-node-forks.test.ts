@@ -7,7 +7,6 @@ import { adviceOf } from '../../../../../src/domain/setup.ts';
 import { RpcEndpoint } from '../../../../../src/io/chain/calls/rpc-endpoint.ts';
 import { LotusChain } from '../../../../../src/io/chain/lotus-chain.ts';
 import { timedOut } from '../../../../../src/io/chain/rpc/errors.ts';
-import { rpcCall } from '../../../../../src/io/chain/rpc/json-rpc.ts';
 import { Tasks } from '../../../../../src/node/base/runtime/tasks.ts';
 import { startFullNodeChecks, TOKEN_CHECK_MS } from '../../../../../src/node/proving/chain/full-node-checks.ts';
 import { recordedAlarms } from '../../../../support/alarms.ts';
@@ -16,6 +15,7 @@ import { BENCH_MINER } from '../../../../support/devnet-bench.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { silentLog } from '../../../../support/silent-log.ts';
 import { until } from '../../../../support/until.ts';
+import { setGateway } from './full-nodes.ts';
 
 async function follow(t: TestContext, senders = []) {
 	const benches = [await startChain(BENCH_MINER), await startChain(BENCH_MINER)];
@@ -167,8 +167,7 @@ test('a full node that sends heads but hangs on state calls costs one timeout, a
 
 test('a fallback that is a gateway raises a warning', async (t) => {
 	const { fallback, alarms, compare } = await follow(t);
-	const body = JSON.stringify(rpcCall('Devnet.SetGateway', [0, true]));
-	await fetch(fallback.url, { method: 'POST', headers: { authorization: `Bearer ${fallback.tokens.admin}` }, body });
+	await setGateway(fallback, true);
 	await compare();
 	await compare();
 	const [{ code, subject, facts }] = alarms.list();

@@ -1,48 +1,23 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
-import { startDevnet } from '../../../../../src/devnet/devnet.ts';
+import { type TestContext, test } from 'node:test';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { type AttoFil, attoFil, epoch } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { adviceOf } from '../../../../../src/domain/setup.ts';
-import { LotusChain } from '../../../../../src/io/chain/lotus-chain.ts';
 import { PROGRAMS } from '../../../../../src/node/programs/index.ts';
 import { SenderCheck } from '../../../../../src/node/proving/chain/sender-check.ts';
-import type { Chain } from '../../../../../src/ports/chain.ts';
 import type { Wallet } from '../../../../../src/ports/wallet.ts';
+import { startChain } from '../../../../support/chain-bench.ts';
 import { BENCH_MINER, MINER, SHORT_POLICY } from '../../../../support/devnet-bench.ts';
-import { TagVerifier } from '../../../../support/fakes/tag-verifier.ts';
-import { memoryMetrics } from '../../../../support/memory-metrics.ts';
-import { silentLog as log } from '../../../../support/silent-log.ts';
-import { systemClock as clock } from '../../../../support/system-clock.ts';
 
 const ABSENT = 'f15ihq5ibzwki2b4ep2f46avlkrqzhpqgtga7pdrq';
 
 /** A paused chain that counts lookups of the miner's addresses. */
-async function setup(t: { after(run: () => Promise<void>): void }) {
-	const devnet = await startDevnet(
-		{ miners: [BENCH_MINER], policy: SHORT_POLICY, running: false, networkName: 'bench' },
-		{ clock, log, verifier: new TagVerifier() },
-	);
-	const endpoints = [{ url: devnet.url, token: devnet.tokens.read }];
-	const real = new LotusChain({ clock, log, metrics: memoryMetrics() }, { endpoints });
-	t.after(async () => {
-		await real.close();
-		await devnet.close();
-	});
-	let infos = 0;
-	const world = { info: undefined, estimateError: undefined };
-	const chain = new Proxy<Chain>(real, {
-		get: (target, name) => {
-			if (name === 'minerInfo') infos++;
-			if (name === 'minerInfo' && world.info) return async () => world.info;
-			if (name === 'estimateGas' && world.estimateError) return () => Promise.reject(world.estimateError);
-			const value: unknown = Reflect.get(target, name);
-			return typeof value === 'function' ? value.bind(target) : value;
-		},
-	});
+async function setup(t: TestContext) {
+	const { devnet, chain, sender: worker, close } = await startChain(BENCH_MINER, { policy: SHORT_POLICY });
+	t.after(close);
+	const minerInfo = t.mock.method(chain, 'minerInfo').mock;
 	const { key: at } = await chain.head();
-	const worker = devnet.workers.get(MINER)?.address ?? '';
 	const check = (maxFee?: AttoFil, wallet?: Pick<Wallet, 'checkKey'>) => new SenderCheck(chain, () => maxFee, wallet);
 	const ask = (sender: string, periodStart = 0) => ({
 		miner: MINER,
@@ -51,23 +26,16 @@ async function setup(t: { after(run: () => Promise<void>): void }) {
 		at,
 		baseFee: 100n,
 	});
-	return {
-		world,
-		worker,
-		workerId: await chain.lookupId(worker, at),
-		faucet: devnet.faucet,
-		check,
-		ask,
-		infos: () => infos,
-		balance: (await chain.actor(worker, at)).balance,
-	};
+	const workerId = await chain.lookupId(worker, at);
+	const { balance } = await chain.actor(worker, at);
+	return { chain, minerInfo, worker, workerId, faucet: devnet.faucet, check, ask, balance };
 }
 
 test('a sender that the miner drops is a fault at the next head, and the fix keeps the other control addresses', async (t) => {
-	const { worker, check, ask, world } = await setup(t);
+	const { worker, check, ask, minerInfo } = await setup(t);
 	const senders = check();
 	assert.equal((await senders.read(ask(worker))).fault, null);
-	world.info = { owner: 'f07', worker: 'f07', controlAddresses: ['f08', 'f09'] };
+	minerInfo.mockImplementation(async () => ({ owner: 'f07', worker: 'f07', controlAddresses: ['f08', 'f09'] }));
 	const { fault } = await senders.read(ask(worker));
 	assert.match(
 		adviceOf(fault, { software: PROGRAMS.lotus }),
@@ -77,15 +45,10 @@ test('a sender that the miner drops is a fault at the next head, and the fix kee
 });
 
 test('a pending change of the worker is a fault only if the sender would lose control', async (t) => {
-	const { worker, check, ask, world, workerId } = await setup(t);
+	const { worker, check, ask, minerInfo, workerId } = await setup(t);
+	const pending = { owner: 'f07', worker: workerId, controlAddresses: [], workerChange: { to: 'f08', epoch: 950 } };
 	const reasonWith = async (info) => {
-		world.info = {
-			owner: 'f07',
-			worker: workerId,
-			controlAddresses: [],
-			workerChange: { to: 'f08', epoch: 950 },
-			...info,
-		};
+		minerInfo.mockImplementation(async () => ({ ...pending, ...info }));
 		return (await check().read(ask(worker))).fault?.reason;
 	};
 	assert.match(await reasonWith({}), /stops being the worker of f0\d+ at epoch 950/);
@@ -96,13 +59,13 @@ test('a pending change of the worker is a fault only if the sender would lose co
 });
 
 test('a sender that the miner does not authorize is a fault, rechecked at each head', async (t) => {
-	const { faucet, worker, check, ask, infos } = await setup(t);
+	const { faucet, worker, check, ask, minerInfo } = await setup(t);
 	const senders = check();
 	for (let head = 1; head <= 2; head++) {
 		const { fault } = await senders.read(ask(faucet));
 		assert.match(fault?.reason ?? '', /is not the owner, the worker or a control address of f01001/);
 		assert.match(fault?.advice ?? '', /sender in the roster/);
-		assert.equal(infos(), head);
+		assert.equal(minerInfo.callCount(), head);
 	}
 	assert.equal((await senders.read(ask(worker))).fault, null, 'the roster names another one');
 });
@@ -154,7 +117,7 @@ test('a fee limit below the price of one proof is a fault', async (t) => {
 });
 
 test('a trial message shows a hung wallet and a failing estimate', async (t) => {
-	const { worker, check, ask, world } = await setup(t);
+	const { worker, check, ask, chain } = await setup(t);
 	let trouble: PosterError | undefined;
 	const fail = async () => trouble && Promise.reject(trouble);
 	const senders = check(10n ** 18n, { checkKey: fail, sign: fail });
@@ -162,7 +125,8 @@ test('a trial message shows a hung wallet and a failing estimate', async (t) => 
 	assert.equal(await rehearse(), undefined);
 	trouble = new PosterError('chain-timeout', 'the remote wallet hangs');
 	assert.equal(await rehearse(), `${worker} cannot sign: the remote wallet hangs`);
-	[trouble, world.estimateError] = [undefined, new PosterError('chain-rpc', 'method not allowed')];
+	trouble = undefined;
+	t.mock.method(chain, 'estimateGas', () => Promise.reject(new PosterError('chain-rpc', 'method not allowed')));
 	assert.match((await senders.rehearseEstimate(ask(worker))).reason, /^Gas estimation fails.*: method not allowed/);
 	for (const code of ['chain-unreachable', 'verifier-unavailable']) {
 		trouble = new PosterError(code, 'not the fault of the wallet');

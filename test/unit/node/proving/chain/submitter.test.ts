@@ -30,19 +30,12 @@ async function look(
 	change: Partial<Chain> = {},
 ): Promise<Event> {
 	const chain: Partial<Chain> = {
-		head: () =>
-			Promise.resolve({
-				key: HEAD,
-				parents: PARENT,
-				height: epoch(work.close + 3),
-				parentBaseFee: BASE_FEE,
-			} as never),
+		head: async () => ({ key: HEAD, parents: PARENT, height: epoch(work.close + 3), parentBaseFee: BASE_FEE }),
 		deadlines: (_miner, at) => {
 			const postSubmissions = postedAt.includes(at) ? Bitfield.of([work.partition]) : Bitfield.empty;
 			return Promise.resolve(Array.from({ length: 48 }, () => ({ postSubmissions }) as never));
 		},
-		searchMessage: () =>
-			Promise.resolve({ message: cidText('m'), height: epoch(work.open + 5), exitCode: 0, tipSet: INCLUDED } as never),
+		searchMessage: async () => ({ message: cidText('m'), height: epoch(work.open + 5), exitCode: 0, tipSet: INCLUDED }),
 		postRandomness: () => Promise.resolve(work.randomness),
 		commitRandomness: () => Promise.resolve(hex32('00'.repeat(32))),
 		estimateGas: (message) => Promise.resolve(message),
@@ -66,16 +59,14 @@ async function look(
 	return events.at(-1) as Event;
 }
 
+const search = (submitter: Submitter) => submitter.search({ type: 'search', cid: cidText('m'), work });
+
 test("PostSubmissions is read at the message's tipset, because the actor clears it at the close", async () => {
-	const search = (submitter: Submitter) => submitter.search({ type: 'search', cid: cidText('m'), work });
-	const after = (await look([INCLUDED], search)) as EventOf<'searched'>;
-	assert.equal(after.posted, true);
-	const elsewhere = (await look([HEAD], search)) as EventOf<'searched'>;
-	assert.equal(elsewhere.posted, false);
+	assert.equal((await look([INCLUDED], search)).posted, true);
+	assert.equal((await look([HEAD], search)).posted, false);
 });
 
 test('the exit code decides for a message that lands in the last epoch', async () => {
-	const search = (submitter: Submitter) => submitter.search({ type: 'search', cid: cidText('m'), work });
 	for (const exitCode of [0, 16]) {
 		const lookup = { message: cidText('m'), height: work.close, exitCode, tipSet: INCLUDED } as never;
 		const searched = await look([], search, { searchMessage: () => Promise.resolve(lookup) });
@@ -92,13 +83,18 @@ const PREPARE = {
 	readsPool: true,
 } as const;
 
+/** Prepares the messages one after the other. */
+const preparing = (effects) => async (submitter: Submitter) => {
+	for (const effect of effects) await submitter.prepare(effect);
+};
+
 test('prepare checks PostSubmissions at the head and its parent', async () => {
 	for (const [at, posted] of [
 		[[HEAD], true],
 		[[PARENT], true],
 		[[INCLUDED], false],
 	] as const) {
-		const prepared = (await look(at, (submitter) => submitter.prepare(PREPARE))) as EventOf<'prepared'>;
+		const prepared = (await look(at, preparing([PREPARE]))) as EventOf<'prepared'>;
 		assert.equal(prepared.posted, posted);
 	}
 });
@@ -108,7 +104,7 @@ test('a message that arrives between the nonce and mpool reads keeps its nonce',
 	const gas = { version: 0, gasLimit: 1, gasFeeCap: 1n, gasPremium: 1n };
 	const signed = { message: { ...message, ...gas }, signatureType: 1, signature: new Uint8Array(65) } as SignedMessage;
 	let asked = 0;
-	const prepared = (await look([], (submitter) => submitter.prepare(PREPARE), {
+	const prepared = (await look([], preparing([PREPARE]), {
 		nextNonce: async () => (asked++ === 0 ? 7 : 8),
 		pending: async () => (asked++ === 0 ? [] : [signed]),
 	})) as EventOf<'prepared'>;
@@ -117,7 +113,7 @@ test('a message that arrives between the nonce and mpool reads keeps its nonce',
 
 test('prepare succeeds when the mpool is unreadable', async () => {
 	const pending = (): Promise<never> => Promise.reject(new PosterError('chain-timeout', 'no answer', { advice: '' }));
-	const prepared = (await look([], (submitter) => submitter.prepare(PREPARE), { pending })) as EventOf<'prepared'>;
+	const prepared = (await look([], preparing([PREPARE]), { pending })) as EventOf<'prepared'>;
 	assert.deepEqual(prepared.pool, []);
 });
 
@@ -129,10 +125,7 @@ test('a gas estimation timeout falls back to the previous estimate plus a margin
 			if (left-- > 0) return { ...message, ...gas };
 			throw new PosterError('chain-timeout', 'no answer', { advice: '' });
 		};
-		const prepareTwice = async (submitter: Submitter): Promise<void> => {
-			for (let i = 0; i < 2; i++) await submitter.prepare(PREPARE);
-		};
-		return look([], prepareTwice, { estimateGas });
+		return look([], preparing([PREPARE, PREPARE]), { estimateGas });
 	};
 	assert.deepEqual(((await answers(1)) as EventOf<'prepared'>).gas, {
 		limit: 50e6,
@@ -145,7 +138,7 @@ test('a gas estimation timeout falls back to the previous estimate plus a margin
 test("only the actor's refusal of an estimate, or a need for too much gas, stops the message", async () => {
 	const outcome = async (message: string) => {
 		const estimateGas = () => Promise.reject(new PosterError('chain-rpc', message));
-		const event = await look([], (submitter) => submitter.prepare(PREPARE), { estimateGas });
+		const event = await look([], preparing([PREPARE]), { estimateGas });
 		return event.isPredicted ? 'predicted' : (event.actor?.exit ?? event.type);
 	};
 	const expected = {
@@ -164,18 +157,12 @@ test("only the actor's refusal of an estimate, or a need for too much gas, stops
 test('a recovering or skipping partition does not reuse or replace the estimate of a plain one', async () => {
 	const recovering = { ...PREPARE, gasLimit: 160e6, work: { ...work, partition: work.partition + 1 } };
 	const after = (effects, gasLimits: number[]) =>
-		look(
-			[],
-			async (submitter) => {
-				for (const effect of effects) await submitter.prepare(effect);
+		look([], preparing(effects), {
+			estimateGas: async (message) => {
+				if (gasLimits.length === 0) throw new PosterError('chain-timeout', 'no answer');
+				return { ...message, gasLimit: gasLimits.shift() };
 			},
-			{
-				estimateGas: async (message) => {
-					if (gasLimits.length === 0) throw new PosterError('chain-timeout', 'no answer');
-					return { ...message, gasLimit: gasLimits.shift() };
-				},
-			},
-		);
+		});
 	// The plain estimate is 4 M above the model, with its margin.
 	assert.equal((await after([PREPARE, recovering], [24e6])).gas.limit, 164e6);
 	assert.equal((await after([PREPARE, recovering, PREPARE], [24e6, 145e6])).gas.limit, 30e6);
@@ -203,12 +190,8 @@ test('a message that could not be prepared is logged with its reason', async () 
 		{ sender: () => 'f1sender', maxFee: attoFil(1n), enqueue: (event) => void events.push(event) },
 	);
 	await submitter.prepare(PREPARE);
-	const [event] = events;
-	assert.ok(event?.type === 'prepare-failed');
-	assert.equal(event.refused, false);
-	const [entry] = log.entries;
-	assert.equal(entry?.level, 'warn');
-	assert.equal((entry.facts as { code?: string }).code, 'chain-timeout');
+	assert.partialDeepStrictEqual(events[0], { type: 'prepare-failed', refused: false });
+	assert.partialDeepStrictEqual(log.entries[0], { level: 'warn', facts: { code: 'chain-timeout' } });
 });
 
 test('a push that keeps failing is logged when that begins and ends', async () => {

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { minerAddress } from '../../../../../src/codec/chain/address.ts';
 import type { Event } from '../../../../../src/core/api.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
-import { isPosterError, type PosterError } from '../../../../../src/domain/errors.ts';
+import type { PosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, attoFil, hex32 } from '../../../../../src/domain/ids.ts';
 import type { Roster } from '../../../../../src/domain/roster.ts';
 import { adviceOf } from '../../../../../src/domain/setup.ts';
@@ -47,15 +47,8 @@ async function setup(roster = rosterOf(own)) {
 		const proof = new Uint8Array(192);
 		const params = { deadline, partition, skipped: Bitfield.empty, proofType, proof, commitEpoch, commitRandomness };
 		const gas = { limit: 1, feeCap: attoFil(1n), premium: attoFil(1n) };
-		await submitter.sign({
-			type: 'sign',
-			work: work.id,
-			miner,
-			sender,
-			call: { kind: 'submit-post', params },
-			nonce: 7,
-			gas,
-		});
+		const call = { kind: 'submit-post', params };
+		await submitter.sign({ type: 'sign', work: work.id, miner, sender, call, nonce: 7, gas });
 		return events.pop();
 	};
 	return { wallet, sign, log };
@@ -96,7 +89,7 @@ test('a miner missing from the roster is logged at startup and signed for once i
 
 test("a node starts without the sender's key, because its roster may be outdated", async () => {
 	const { wallet, sign } = await setup(rosterOf(foreign));
-	await assert.rejects(wallet.checkKey(miner), (error) => isPosterError(error, 'wallet-no-key'));
+	await assert.rejects(wallet.checkKey(miner), { code: 'wallet-no-key' });
 	wallet.setRoster(rosterOf(own));
 	await wallet.checkKey(miner);
 	assert.equal((await sign(own))?.type, 'signed');

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import type { Manifest } from '../../../../../src/codec/mesh/manifest.ts';
 import {
 	encodeVanillaEnd,
@@ -37,7 +37,7 @@ import { memoryMetrics } from '../../../../support/memory-metrics.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
 import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
-import { fakeManifest, type WorkOptions, workOf } from '../../../../support/work-items.ts';
+import { fakeManifest, workOf } from '../../../../support/work-items.ts';
 
 const root = temporaryFolder('poster-gather-');
 const self = nodeId('prover');
@@ -48,11 +48,13 @@ const range = (from: number, to: number): number[] => Array.from({ length: to - 
 
 let folders = 0;
 
-/** A node that gathers, and peers that it reaches. */
+/** A node that gathers partitions of the first `sectors` sectors, and peers that it reaches. */
 async function setUp(
-	manifest: Manifest,
+	t: TestContext,
+	sectors: number,
 	{ maxBytes = 1e9, local = false, folder = join(root, `${folders++}`), clock = systemClock as Clock } = {},
 ) {
+	const manifest = fakeManifest(...range(0, sectors));
 	const peers = new Map<NodeId, MemoryStreams>();
 	const streams = new MemoryStreams(self, (peer) => peers.get(peer));
 	const log = memoryLog();
@@ -61,10 +63,8 @@ async function setUp(
 	const manifestStore = new ManifestStore(new MemoryStore());
 	await manifestStore.put(manifest);
 	const base = { clock, log, metrics };
-	const own = new VanillaServer(
-		{ ...base, source: new FakeVanillaSource(MINER, manifest) },
-		{ cacheBytes: 0, threads: undefined, emit: () => undefined },
-	);
+	const serverOf = (source, clock) =>
+		new VanillaServer({ ...base, clock, source }, { cacheBytes: 0, emit: () => undefined });
 	const spools = await SpoolFolder.open(folder, maxBytes);
 	const events: GatherEvent[] = [];
 	const bugs: unknown[] = [];
@@ -74,7 +74,7 @@ async function setUp(
 			...base,
 			checker,
 			streams,
-			local: local ? own : undefined,
+			local: local ? serverOf(new FakeVanillaSource(MINER, manifest), clock) : undefined,
 			spools,
 			manifestStore,
 			times: new StepTimes(),
@@ -82,6 +82,12 @@ async function setUp(
 		},
 		{ self, enqueue: (event) => events.push(event) },
 	);
+	t.after(() => gatherer.close());
+	const work = (partition = 0) => workOf(manifest, { proofType: TYPE, partition });
+	const gather = (shares: readonly GatherShare[], partition = 0) =>
+		gatherer.gather({ type: 'gather', work: work(partition), shares });
+	const ended = (count: number) =>
+		until(`${count} shares have ended`, () => events.filter(({ type }) => type === 'gather-ended').length === count);
 	const peer = (name: string): MemoryStreams => {
 		const made = new MemoryStreams(nodeId(name), () => streams);
 		peers.set(nodeId(name), made);
@@ -90,10 +96,7 @@ async function setUp(
 	/** A peer that runs the real vanilla server. */
 	const honest = (name: string): FakeVanillaSource => {
 		const source = new FakeVanillaSource(MINER, manifest);
-		new VanillaServer(
-			{ ...base, clock: systemClock, source },
-			{ cacheBytes: 0, threads: undefined, emit: () => undefined },
-		).serveOn(peer(name));
+		serverOf(source, systemClock).serveOn(peer(name));
 		return source;
 	};
 	/** A peer that answers as `answer` says. */
@@ -101,7 +104,22 @@ async function setUp(
 		const streams = peer(name);
 		streams.onPull(VANILLA_PROTOCOL, limits.vanillaRequestBytes, (_peer, _request, writer) => answer(writer, streams));
 	};
-	return { gatherer, checker, events, bugs, honest, crooked, metrics, log, folder, streams, spools };
+	return {
+		gatherer,
+		manifest,
+		work,
+		gather,
+		ended,
+		checker,
+		events,
+		bugs,
+		honest,
+		crooked,
+		metrics,
+		folder,
+		streams,
+		spools,
+	};
 }
 
 const share = (peer: string, numbers: readonly number[]): GatherShare => ({
@@ -120,9 +138,6 @@ function summary(events: readonly GatherEvent[], peer: string) {
 		ended,
 	};
 }
-
-const endedShares = (events: readonly GatherEvent[]): number =>
-	events.filter(({ type }) => type === 'gather-ended').length;
 
 async function send(writer: BulkWriter, ...records: readonly VanillaRecord[]): Promise<void> {
 	for (const record of records) {
@@ -144,23 +159,17 @@ const good = (manifest: Manifest, number: number): VanillaRecord => {
 	return { sector: sector.number, proof: fakeVanilla(workOf(manifest, { proofType: TYPE }), sector) };
 };
 const forged = (number: number): VanillaRecord => ({ sector: sectorNumber(number), proof: new Uint8Array(V).fill(1) });
-const work = (manifest: Manifest, options: WorkOptions = {}) => workOf(manifest, { proofType: TYPE, ...options });
-const effect = (manifest: Manifest, shares: readonly GatherShare[], options: WorkOptions = {}) =>
-	({ type: 'gather', work: work(manifest, options), shares }) as const;
-const stop = (manifest: Manifest, keep: boolean, options: WorkOptions = {}) =>
-	({ type: 'gather-stop', work: work(manifest, options).id, keep }) as const;
+const idOf = (partition = 0) => workOf([], { partition }).id;
+const stop = (keep: boolean, partition = 0) => ({ type: 'gather-stop', work: idOf(partition), keep }) as const;
 
 const never = new AbortController().signal;
 
-test('sectors from several peers and local storage form one provable spool', async () => {
-	const manifest = fakeManifest(...range(0, 300));
-	const { gatherer, events, honest } = await setUp(manifest, { local: true });
+test('sectors from several peers and local storage form one provable spool', async (t) => {
+	const { gatherer, manifest, work, gather, ended, events, honest } = await setUp(t, 300, { local: true });
 	honest('a');
 	honest('b');
-	gatherer.gather(
-		effect(manifest, [share('a', range(0, 120)), share('b', range(120, 240)), share(self, range(240, 300))]),
-	);
-	await until('all shares ended', () => endedShares(events) === 3);
+	gather([share('a', range(0, 120)), share('b', range(120, 240)), share(self, range(240, 300))]);
+	await ended(3);
 	assert.deepEqual(summary(events, 'a'), { ok: range(0, 120), failed: [], ended: [null] });
 	assert.deepEqual(summary(events, 'b'), { ok: range(120, 240), failed: [], ended: [null] });
 	assert.deepEqual(summary(events, self), { ok: range(240, 300), failed: [], ended: [null] });
@@ -169,48 +178,44 @@ test('sectors from several peers and local storage form one provable spool', asy
 		gatheredEvents < 300 / 4,
 		`${gatheredEvents} events for 300 sectors: they are told in batches, more of them on a slow machine`,
 	);
-	const spool = await gatherer.spool(work(manifest), never);
-	const statement = { ...work(manifest), sectors: manifest };
+	const spool = await gatherer.spool(work(), never);
+	const statement = { ...work(), sectors: manifest };
 	await new FakeProverSlot('x').prove({ statement, spool }, () => undefined, new AbortController().signal);
-	await gatherer.stop(stop(manifest, false));
+	await gatherer.stop(stop(false));
 	assert.equal(existsSync(spool.path), false);
 });
 
-test('invalid vanilla proofs are rejected, and repeated ones end the share', async () => {
-	const manifest = fakeManifest(...range(0, 100));
-	const { gatherer, events, crooked, honest, metrics } = await setUp(manifest);
+test('invalid vanilla proofs are rejected, and repeated ones end the share', async (t) => {
+	const { manifest, gather, ended, events, honest, crooked, metrics } = await setUp(t, 100);
 	honest('honest');
 	crooked('forger', (writer) => sendAll(writer, good(manifest, 0), ...range(1, 100).map(forged)));
-	gatherer.gather(effect(manifest, [share('forger', range(0, 100))]));
-	await until('the share ended', () => endedShares(events) === 1);
+	gather([share('forger', range(0, 100))]);
+	await ended(1);
 	const bad = summary(events, 'forger');
 	assert.deepEqual(bad.ok, [0]);
 	assert.deepEqual(bad.ended, ['vanilla-forged']);
 	assert.ok(bad.failed.length >= GATHER_FORGED && bad.failed.length < GATHER_FORGED + GATHER_CHECKS);
 	assert.ok(bad.failed.every(([, code]) => code === 'merkle'));
 	assert.equal(metrics.total('poster_gather_sectors_total', { outcome: 'merkle' }), bad.failed.length);
-	gatherer.gather(effect(manifest, [share('honest', range(0, 100))]));
-	await until('the rest came', () => endedShares(events) === 2);
+	gather([share('honest', range(0, 100))]);
+	await ended(2);
 	assert.deepEqual(summary(events, 'honest').ok, range(1, 100));
-	await gatherer.close();
 });
 
-test('sectors received before a peer fails are kept', async () => {
-	const manifest = fakeManifest(...range(0, 60));
-	const { gatherer, events, crooked, honest } = await setUp(manifest);
+test('sectors received before a peer fails are kept', async (t) => {
+	const { manifest, gather, ended, events, honest, crooked } = await setUp(t, 60);
 	honest('b');
 	crooked('dying', async (writer, streams) => {
 		await send(writer, ...range(0, 20).map((number) => good(manifest, number)));
 		await until('the prover read them', () => summary(events, 'dying').ok.length === 20);
 		streams.cut(self);
 	});
-	gatherer.gather(effect(manifest, [share('dying', range(0, 60))]));
-	await until('the share ended', () => endedShares(events) === 1);
+	gather([share('dying', range(0, 60))]);
+	await ended(1);
 	assert.deepEqual(summary(events, 'dying'), { ok: range(0, 20), failed: [], ended: ['stream-reset'] });
-	gatherer.gather(effect(manifest, [share('b', range(20, 60))]));
-	await until('the rest came', () => endedShares(events) === 2);
+	gather([share('b', range(20, 60))]);
+	await ended(2);
 	assert.deepEqual(summary(events, 'b').ok, range(20, 60));
-	await gatherer.close();
 });
 
 for (const [what, answer, code] of [
@@ -224,182 +229,159 @@ for (const [what, answer, code] of [
 	],
 	['a reset', () => Promise.reject(new Error('broken')), 'stream-reset'],
 ] as const satisfies readonly (readonly [string, (writer: BulkWriter) => Promise<void>, string])[]) {
-	test(`${what} from a peer ends its share with ${code}, and nothing else`, async () => {
-		const manifest = fakeManifest(...range(0, 10));
-		const { gatherer, events, crooked, honest } = await setUp(manifest);
+	test(`${what} from a peer ends its share with ${code}, and nothing else`, async (t) => {
+		const { gather, ended, events, honest, crooked } = await setUp(t, 10);
 		crooked('bad', answer);
 		honest('good');
-		gatherer.gather(effect(manifest, [share('bad', range(0, 5)), share('good', range(5, 10))]));
-		await until('both ended', () => endedShares(events) === 2);
+		gather([share('bad', range(0, 5)), share('good', range(5, 10))]);
+		await ended(2);
 		assert.deepEqual(summary(events, 'bad').ended, [code]);
 		assert.deepEqual(summary(events, 'good'), { ok: range(5, 10), failed: [], ended: [null] });
-		await gatherer.close();
 	});
 }
 
-test("an unreadable sector is reported with the holder's reason", async () => {
-	const manifest = fakeManifest(...range(0, 10));
-	const { gatherer, events, honest } = await setUp(manifest);
+test("an unreadable sector is reported with the holder's reason", async (t) => {
+	const { gather, ended, events, honest } = await setUp(t, 10);
 	honest('a').failures.set(sectorNumber(3), 'unreadable');
-	gatherer.gather(effect(manifest, [share('a', range(0, 10))]));
-	await until('ended', () => endedShares(events) === 1);
+	gather([share('a', range(0, 10))]);
+	await ended(1);
 	assert.deepEqual(summary(events, 'a').failed, [[3, 'unreadable']]);
-	await gatherer.close();
 });
 
-test('the share of an offline peer ends at once', async () => {
-	const manifest = fakeManifest(0);
-	const { gatherer, events } = await setUp(manifest);
-	gatherer.gather(effect(manifest, [share('nobody', [0]), share(self, [0])]));
-	await until('both ended', () => endedShares(events) === 2);
+test('the share of an offline peer ends at once', async (t) => {
+	const { gather, ended, events } = await setUp(t, 1);
+	gather([share('nobody', [0]), share(self, [0])]);
+	await ended(2);
 	assert.deepEqual(summary(events, 'nobody').ended, ['stream-not-connected']);
 	assert.deepEqual(summary(events, self).ended, ['no-storage']);
-	await gatherer.close();
 });
 
-test('a kept spool is resumed, also after a restart', async () => {
-	const manifest = fakeManifest(...range(0, 20));
-	const first = await setUp(manifest);
+test('a kept spool is resumed, also after a restart', async (t) => {
+	const first = await setUp(t, 20);
 	first.honest('a');
-	first.gatherer.gather(effect(manifest, [share('a', range(0, 12))]));
-	await until('ended', () => endedShares(first.events) === 1);
-	await first.gatherer.stop(stop(manifest, true));
-	const second = await setUp(manifest, { folder: first.folder });
+	first.gather([share('a', range(0, 12))]);
+	await first.ended(1);
+	await first.gatherer.stop(stop(true));
+	const second = await setUp(t, 20, { folder: first.folder });
 	const source = second.honest('b');
-	second.gatherer.gather(effect(manifest, [share('b', range(0, 20))]));
-	await until('ended', () => endedShares(second.events) === 1);
+	second.gather([share('b', range(0, 20))]);
+	await second.ended(1);
 	assert.deepEqual(summary(second.events, self).ok, range(0, 12));
 	assert.deepEqual(summary(second.events, 'b').ok, range(12, 20));
 	assert.deepEqual(
 		[...source.attempts].sort((a, b) => a - b),
 		range(12, 20) as SectorNumber[],
 	);
-	await second.gatherer.close();
 });
 
-test('no event follows a stop, and a stop without keep leaves no file', async () => {
-	const manifest = fakeManifest(...range(0, 50));
-	const { gatherer, events, honest, folder } = await setUp(manifest);
+test('no event follows a stop, and a stop without keep leaves no file', async (t) => {
+	const { gatherer, work, gather, events, honest, folder } = await setUp(t, 50);
 	const source = honest('a');
 	source.hold();
-	gatherer.gather(effect(manifest, [share('a', range(0, 50))]));
+	gather([share('a', range(0, 50))]);
 	await until('the spool is there', async () => (await readdir(folder)).length === 1);
-	const stopped = gatherer.stop(stop(manifest, false));
+	const stopped = gatherer.stop(stop(false));
 	const before = events.length;
 	source.release();
 	await stopped;
 	assert.equal(events.length, before);
 	assert.deepEqual(await readdir(folder), []);
-	await assert.rejects(gatherer.spool(work(manifest), never), { code: 'spool-missing' });
+	await assert.rejects(gatherer.spool(work(), never), { code: 'spool-missing' });
 });
 
-test('gathering again right after a stop finds the spool closed and whole', async () => {
-	const manifest = fakeManifest(...range(0, 10));
-	const { gatherer, events, honest } = await setUp(manifest);
+test('gathering again right after a stop finds the spool closed and whole', async (t) => {
+	const { gatherer, gather, ended, events, honest } = await setUp(t, 10);
 	honest('a');
-	gatherer.gather(effect(manifest, [share('a', range(0, 5))]));
-	await until('ended', () => endedShares(events) === 1);
-	void gatherer.stop(stop(manifest, true));
-	gatherer.gather(effect(manifest, [share('a', range(5, 10))]));
-	await until('ended again', () => endedShares(events) === 2);
+	gather([share('a', range(0, 5))]);
+	await ended(1);
+	void gatherer.stop(stop(true));
+	gather([share('a', range(5, 10))]);
+	await ended(2);
 	assert.deepEqual(summary(events, self).ok, range(0, 5));
 	assert.deepEqual(summary(events, 'a').ok, range(0, 10));
-	await gatherer.close();
 });
 
 for (const [code, keeps] of [
 	['spool-io', false],
 	['check-unavailable', true],
 ] as const) {
-	test(`${code} while checking: the gather is lost once, the file is ${keeps ? 'kept' : 'removed'}, the next one works`, async () => {
-		const manifest = fakeManifest(...range(0, 20));
-		const { gatherer, events, honest, checker, folder } = await setUp(manifest);
+	test(`${code} while checking: the gather is lost once, the file is ${keeps ? 'kept' : 'removed'}, the next one works`, async (t) => {
+		const { gather, ended, events, honest, checker, folder } = await setUp(t, 20);
 		honest('a');
 		honest('b');
 		checker.failNext.push(new PosterError(code, 'as the test asked'));
-		gatherer.gather(effect(manifest, [share('a', range(0, 10)), share('b', range(10, 20))]));
+		gather([share('a', range(0, 10)), share('b', range(10, 20))]);
 		await until('lost', () => events.some(({ type }) => type === 'gather-lost'));
 		await until('the spool is closed', () => checker.sessions.size === 0);
 		assert.deepEqual(
 			events.filter(({ type }) => type === 'gather-lost'),
-			[{ type: 'gather-lost', work: work(manifest).id, code }],
+			[{ type: 'gather-lost', work: idOf(), code }],
 		);
 		if (keeps) assert.equal((await readdir(folder)).length, 1);
 		else await until('removed', async () => (await readdir(folder)).length === 0);
 		events.length = 0;
-		gatherer.gather(effect(manifest, [share('a', range(0, 20))]));
-		await until('ended', () => endedShares(events) === 1);
+		gather([share('a', range(0, 20))]);
+		await ended(1);
 		assert.deepEqual(
 			[...summary(events, 'a').ok, ...summary(events, self).ok].sort((a, b) => a - b),
 			range(0, 20),
 		);
-		await gatherer.close();
 	});
 }
 
-test('an unexpected error is fatal and is not reported as a stream failure', async () => {
-	const manifest = fakeManifest(0);
-	const { gatherer, events, bugs, honest, checker } = await setUp(manifest);
+test('an unexpected error is fatal and is not reported as a stream failure', async (t) => {
+	const { gather, events, bugs, honest, checker } = await setUp(t, 1);
 	honest('a');
 	const bug = new TypeError('as the test asked');
 	checker.failNext.push(bug);
-	gatherer.gather(effect(manifest, [share('a', [0])]));
+	gather([share('a', [0])]);
 	await until('it is told', () => bugs.length > 0);
 	assert.deepEqual([bugs, events], [[bug], []]);
-	await gatherer.close();
 });
 
-test('a full spool directory evicts unused spools before it fails the gather', async () => {
-	const manifest = fakeManifest(...range(0, 10));
-	const { gatherer, events, honest, folder } = await setUp(manifest, { maxBytes: 25 * V });
+test('a full spool directory evicts unused spools before it fails the gather', async (t) => {
+	const { gatherer, gather, ended, events, honest, folder } = await setUp(t, 10, { maxBytes: 25 * V });
 	honest('a');
 	const shares = [share('a', range(0, 10))];
-	const gather = async (partition: number): Promise<void> => {
-		const before = endedShares(events);
-		gatherer.gather(effect(manifest, shares, { partition }));
-		await until('ended', () => endedShares(events) === before + 1);
-	};
-	await gather(1);
-	await gather(2);
-	gatherer.gather(effect(manifest, shares, { partition: 3 }));
+	for (const partition of [1, 2]) {
+		gather(shares, partition);
+		await ended(partition);
+	}
+	gather(shares, 3);
 	await until('lost', () => events.some((event) => event.type === 'gather-lost' && event.code === 'spool-full'));
-	await gatherer.stop(stop(manifest, true, { partition: 1 }));
-	await gather(4);
+	await gatherer.stop(stop(true, 1));
+	gather(shares, 4);
+	await ended(3);
 	const names = await readdir(folder);
-	assert.deepEqual(names.sort(), [2, 4].map((partition) => `${work(manifest, { partition }).id}.vanilla`).sort());
-	await gatherer.close();
+	assert.deepEqual(names.sort(), [2, 4].map((partition) => `${idOf(partition)}.vanilla`).sort());
 });
 
-test('a spool that awaits its proof is not evicted', async () => {
-	const manifest = fakeManifest(...range(0, 10));
-	const { gatherer, events, honest, folder } = await setUp(manifest, { maxBytes: 15 * V });
+test('a spool that awaits its proof is not evicted', async (t) => {
+	const { gatherer, work, gather, ended, events, honest, folder } = await setUp(t, 10, { maxBytes: 15 * V });
 	honest('a');
 	const shares = [share('a', range(0, 10))];
-	gatherer.gather(effect(manifest, shares, { partition: 1 }));
-	await until('gathered', () => endedShares(events) === 1);
-	await gatherer.stop({ ...stop(manifest, true, { partition: 1 }), ready: true });
-	gatherer.gather(effect(manifest, shares, { partition: 2 }));
+	gather(shares, 1);
+	await ended(1);
+	await gatherer.stop({ ...stop(true, 1), ready: true });
+	gather(shares, 2);
 	await until('lost', () => events.some((event) => event.type === 'gather-lost' && event.code === 'spool-full'));
-	const { path } = await gatherer.spool(work(manifest, { partition: 1 }), never);
+	const { path } = await gatherer.spool(work(1), never);
 	assert.ok(existsSync(path));
-	await gatherer.stop(stop(manifest, true, { partition: 1 }));
-	gatherer.gather(effect(manifest, shares, { partition: 3 }));
-	await until('gathered', () => endedShares(events) === 2);
-	assert.deepEqual(await readdir(folder), [`${work(manifest, { partition: 3 }).id}.vanilla`]);
-	await gatherer.close();
+	await gatherer.stop(stop(true, 1));
+	gather(shares, 3);
+	await ended(2);
+	assert.deepEqual(await readdir(folder), [`${idOf(3)}.vanilla`]);
 });
 
-test('a failed eviction is reported as a local fault and not as a peer failure', async () => {
-	const manifest = fakeManifest(...range(0, 10));
+test('a failed eviction is reported as a local fault and not as a peer failure', async (t) => {
 	const folder = join(root, 'stuck');
 	// A directory makes the deletion fail.
-	await mkdir(join(folder, `${work(manifest, { partition: 1 }).id}.vanilla`), { recursive: true });
-	const { gatherer, events, honest } = await setUp(manifest, { maxBytes: 10 * V, folder });
+	await mkdir(join(folder, `${idOf(1)}.vanilla`), { recursive: true });
+	const { gather, events, honest } = await setUp(t, 10, { maxBytes: 10 * V, folder });
 	honest('a');
-	gatherer.gather(effect(manifest, [share('a', range(0, 10))], { partition: 2 }));
+	gather([share('a', range(0, 10))], 2);
 	await until('an end', () => events.length > 0);
-	assert.deepEqual(events, [{ type: 'gather-lost', work: work(manifest, { partition: 2 }).id, code: 'spool-io' }]);
-	await gatherer.close();
+	assert.deepEqual(events, [{ type: 'gather-lost', work: idOf(2), code: 'spool-io' }]);
 });
 
 test('other files in the spool directory are kept, and an unusable directory is reported', async () => {
@@ -411,69 +393,62 @@ test('other files in the spool directory are kept, and an unusable directory is 
 	await assert.rejects(SpoolFolder.open(join(folder, 'notes.txt', 'below'), 1000), { code: 'spool-io' });
 });
 
-test('a slow checker applies backpressure to peers', async () => {
-	const manifest = fakeManifest(...range(0, 400));
-	const { gatherer, events, honest, checker } = await setUp(manifest);
+test('a slow checker applies backpressure to peers', async (t) => {
+	const { gather, ended, honest, checker } = await setUp(t, 400);
 	const sources = [honest('a'), honest('b')];
 	checker.hold();
-	gatherer.gather(effect(manifest, [share('a', range(0, 200)), share('b', range(200, 400))]));
+	gather([share('a', range(0, 200)), share('b', range(200, 400))]);
 	await until('both wait', () => checker.checking === 2 * GATHER_CHECKS);
 	const read = sources.reduce((sum, { attempts }) => sum + attempts.length, 0);
 	assert.ok(read < 400, 'the peers were read to the end');
 	checker.release();
-	await until('ended', () => endedShares(events) === 2);
+	await ended(2);
 	assert.ok(checker.mostChecking <= 2 * GATHER_CHECKS);
-	await gatherer.close();
 });
 
-test('the stream limit applies across all partitions', async () => {
-	const manifest = fakeManifest(...range(0, 4));
-	const { gatherer, events, honest, streams } = await setUp(manifest);
+test('the stream limit applies across all partitions', async (t) => {
+	const { gather, ended, honest, streams } = await setUp(t, 4);
 	const names = range(0, limits.gatherStreams + 3).map((i) => `peer-${i}`);
 	const sources = names.map(honest);
 	for (const source of sources) source.hold();
 	for (const [partition, name] of names.entries()) {
-		gatherer.gather(effect(manifest, [share(name, [0, 1, 2, 3])], { partition }));
+		gather([share(name, [0, 1, 2, 3])], partition);
 	}
 	await until('as many as may', () => streams.open.size === limits.gatherStreams);
 	for (const source of sources) source.release();
-	await until('all ended', () => endedShares(events) === names.length);
-	await gatherer.close();
+	await ended(names.length);
 });
 
-test('a slow stream releases its permit and keeps running', async () => {
-	const manifest = fakeManifest(...range(0, 4));
+test('a slow stream releases its permit and keeps running', async (t) => {
 	const clock = new ManualClock();
-	const { gatherer, events, honest, streams } = await setUp(manifest, { clock });
+	const { gather, ended, events, honest, streams } = await setUp(t, 4, { clock });
 	const slow = range(0, limits.gatherStreams).map((i) => `slow-${i}`);
 	const sources = slow.map(honest);
 	for (const source of sources) source.hold();
 	for (const [partition, name] of slow.entries()) {
-		gatherer.gather(effect(manifest, [share(name, [0, 1, 2, 3])], { partition }));
+		gather([share(name, [0, 1, 2, 3])], partition);
 	}
 	await until('every place is taken', () => streams.open.size === limits.gatherStreams);
 	honest('good');
-	gatherer.gather(effect(manifest, [share('good', [0, 1, 2, 3])], { partition: 9 }));
+	gather([share('good', [0, 1, 2, 3])], 9);
 	clock.advance(limits.gatherPermitMs);
-	await until('the good one has brought all', () => endedShares(events) === 1);
+	await ended(1);
 	for (const source of sources) source.release();
-	await until('all have brought all', () => endedShares(events) === slow.length + 1);
+	await ended(slow.length + 1);
 	for (const name of [...slow, 'good']) {
 		assert.deepEqual(summary(events, name), { ok: [0, 1, 2, 3], failed: [], ended: [null] });
 	}
-	await gatherer.close();
 });
 
-test('a proof cancelled while its spool closes does not reserve the spool', async () => {
-	const manifest = fakeManifest(...range(0, 10));
-	const { gatherer, events, honest, spools } = await setUp(manifest, { maxBytes: 10 * V });
+test('a proof cancelled while its spool closes does not reserve the spool', async (t) => {
+	const { gatherer, work, gather, ended, honest, spools } = await setUp(t, 10, { maxBytes: 10 * V });
 	honest('a');
-	gatherer.gather(effect(manifest, [share('a', range(0, 10))]));
-	await until('it is gathered', () => endedShares(events) === 1);
+	gather([share('a', range(0, 10))]);
+	await ended(1);
 	const givenUp = new AbortController();
-	const spool = gatherer.spool(work(manifest), givenUp.signal);
+	const spool = gatherer.spool(work(), givenUp.signal);
 	givenUp.abort();
-	await gatherer.stop(stop(manifest, true));
+	await gatherer.stop(stop(true));
 	await assert.rejects(spool);
-	await spools.reserve(work(manifest, { partition: 1 }).id, 10 * V);
+	await spools.reserve(idOf(1), 10 * V);
 });

@@ -54,9 +54,7 @@ async function setUp({ clock = systemClock } = {}) {
 	/** Runs the real vanilla server. */
 	const honest = (): FakeVanillaSource => {
 		const source = new FakeVanillaSource(MINER, manifest);
-		new VanillaServer({ ...base, source }, { cacheBytes: 0, threads: undefined, emit: () => undefined }).serveOn(
-			holder,
-		);
+		new VanillaServer({ ...base, source }, { cacheBytes: 0, emit: () => undefined }).serveOn(holder);
 		return source;
 	};
 	return { ports, questions: await create(), create, answers, checker, holder, honest, folder };

@@ -65,19 +65,18 @@ test('an invalid existing file is never overwritten', async () => {
 	const folder = await newFolder();
 	const source = await newFolder(0, 1);
 	await writeFile(join(folder, files[1]?.name ?? ''), 'something else');
-	await assert.rejects(fetchParameters(systemClock, [folderSource(source)], options(folder)), (error) =>
-		isPosterError(error, 'params-truncated'),
-	);
+	await assert.rejects(fetchParameters(systemClock, [folderSource(source)], options(folder)), {
+		code: 'params-truncated',
+	});
 	assert.equal(await readFile(join(folder, files[1]?.name ?? ''), 'utf8'), 'something else');
 });
 
 test('a fetch does not start without enough disk space', async () => {
 	const folder = await newFolder();
 	const huge = { ...(files[1] as ParameterFile), bytes: 1e18 };
-	await assert.rejects(fetchParameters(systemClock, [], options(folder, [huge])), (error) => {
-		assert.ok(isPosterError(error, 'params-no-space'));
-		assert.match(error.message, /free but needs 1000000000\.\d GB/);
-		return true;
+	await assert.rejects(fetchParameters(systemClock, [], options(folder, [huge])), {
+		code: 'params-no-space',
+		message: /free but needs 1000000000\.\d GB/,
 	});
 });
 

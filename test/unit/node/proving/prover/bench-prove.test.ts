@@ -127,7 +127,7 @@ test('an invalid proof fails the benchmark', async () => {
 	await assert.rejects(benchProve(systemClock, options({ workers })), { code: 'bench-refused' });
 });
 
-test('results are saved for the node, unless it is running', async () => {
+test('results are saved for the node, unless it is running', async (t) => {
 	const home = await createHome(join(root, 'home'), {
 		identity: Ed25519Identity.generate(),
 		meshKey: new Uint8Array(32),
@@ -143,23 +143,16 @@ test('results are saved for the node, unless it is running', async () => {
 	await running.release();
 	await saveBench(home, results, log);
 	const store = await openStore(home.paths.store, home.identity.id);
-	try {
-		const durations = await store.get(keys.durations(10));
-		assert.equal(
-			readNumbers(durations ?? new Uint8Array()).length,
-			8,
-			'two proofs each, and two more of both in flight',
-		);
-		const times = await ProofTimes.load(store, log);
-		assert.deepEqual(
-			times.all().map(({ slot, proof, whole }) => [slot, proof, whole.proofs]),
-			[
-				['a', 'window 2KiB', 4],
-				['a-ahead', 'window 2KiB', 2],
-				['b', 'window 2KiB', 2],
-			],
-		);
-	} finally {
-		await store.close();
-	}
+	t.after(() => store.close());
+	const durations = readNumbers(await store.get(keys.durations(10)));
+	assert.equal(durations.length, 8, 'two proofs each, and two more of both in flight');
+	const times = await ProofTimes.load(store, log);
+	assert.deepEqual(
+		times.all().map(({ slot, proof, whole }) => [slot, proof, whole.proofs]),
+		[
+			['a', 'window 2KiB', 4],
+			['a-ahead', 'window 2KiB', 2],
+			['b', 'window 2KiB', 2],
+		],
+	);
 });

@@ -111,28 +111,16 @@ test('a short phase times out after twice its p95 only if the worker was idle', 
 		return hungMs;
 	};
 	let ticks = 0;
-	assert.equal(
-		hungAfter(() => 'asleep'),
-		4_000,
-	);
-	assert.equal(
-		hungAfter(() => 'asleep', 1),
-		TIMEOUTS.hungAsleepMs,
-	);
-	assert.equal(
-		hungAfter(() => `${ticks++}`),
-		limits.hedgeLeastMs,
-	);
-	assert.equal(
-		hungAfter(() => undefined),
-		limits.hedgeLeastMs,
-	);
-	assert.equal(
-		hungAfter(() => 'asleep', 6_000),
-		12_000,
-	);
+	const asleep = () => 'asleep';
+	const busy = () => `${ticks++}`;
+	const unknown = () => undefined;
+	assert.equal(hungAfter(asleep), 4_000);
+	assert.equal(hungAfter(asleep, 1), TIMEOUTS.hungAsleepMs);
+	assert.equal(hungAfter(busy), limits.hedgeLeastMs);
+	assert.equal(hungAfter(unknown), limits.hedgeLeastMs);
+	assert.equal(hungAfter(asleep, 6_000), 12_000);
 	for (const phase of ['read', 'params']) {
-		const hungMs = hungAfter(() => 'asleep', 1, phase);
+		const hungMs = hungAfter(asleep, 1, phase);
 		assert.equal(hungMs, limits.hedgeLeastMs, 'it may wait for a disk');
 	}
 });

@@ -68,25 +68,47 @@ test('an unusable spare slot is withdrawn without an alarm', async () => {
 	assert.deepEqual(events, [out([]), out(['gone']), out([]), out([]), back]);
 });
 
-test('a proof cancelled while waiting for its spool ends at once', async () => {
+/** One slot with a gathered job, and the events sent to the core. */
+async function oneSlot(t: TestContext, clock: Clock, { spool: otherSpool, ...options } = {}) {
 	const events: Event[] = [];
-	const log = memoryLog();
-	const work = workOf(fakeManifest(1, 2));
+	const manifest = fakeManifest(1, 2);
+	const work = workOf(manifest);
+	const slot = new FakeProverSlot('a');
+	const proofTimes = await ProofTimes.load(new MemoryStore(), memoryLog());
+	const manifestStore = new ManifestStore(new MemoryStore());
+	await manifestStore.put(manifest);
+	const folder = temporaryFolder('poster-proving-', t);
+	const spool = { path: join(folder, 'spool'), slotOf: (sector: number) => sector - 1 };
+	await writeFile(spool.path, Buffer.concat(manifest.map((sector) => fakeVanilla(work, sector))));
+	const node = await supervised([slot], { clock, proofTimes, ...options });
 	const proving = new Proving(
+		{ ...node, manifestStore },
 		{
-			...(await supervised([new FakeProverSlot('a')])),
-			manifestStore: new ManifestStore(new MemoryStore()),
-			clock: systemClock,
-			log,
-		},
-		{
-			spool: () => new Promise<never>(() => undefined),
+			spool: otherSpool ?? (async () => spool),
 			times: new StepTimes(),
-			proofTimes: await ProofTimes.load(new MemoryStore(), memoryLog()),
+			proofTimes,
 			enqueue: (event) => events.push(event),
 			progressed: { emit: () => undefined },
 		},
 	);
+	/** Verifies the proof, as the core would. */
+	const prove = async (spareMs = Number.MAX_SAFE_INTEGER, attempts = 0): Promise<void> => {
+		const told = events.length;
+		const job = { work, slot: 'a', skipped: Bitfield.empty } as const;
+		await proving.prove({ type: 'prove', ...job, attempts, spareMs, usualMs: 60_000 });
+		const proved = events.slice(told).find((event) => event.type === 'proved');
+		if (proved === undefined) return;
+		const { proof } = proved;
+		const { skipped } = job;
+		await proving.verify({ type: 'verify', work, hash: resultHash(proof, skipped), proof, skipped });
+	};
+	return { events, work, slot, proofTimes, proving, prove, alarms: node.alarms, verifier: node.verifier };
+}
+
+test('a proof cancelled while waiting for its spool ends at once', async (t) => {
+	const log = memoryLog();
+	const spool = () => new Promise<never>(() => undefined);
+	const { proving, work, events } = await oneSlot(t, systemClock, { log, spool });
 	for (const [hung, code] of [
 		[{}, 'prover-cancelled'],
 		[{ hung: true }, 'prover-hung'],
@@ -102,48 +124,6 @@ test('a proof cancelled while waiting for its spool ends at once', async () => {
 		['a proof was cancelled', 'a proof failed'],
 	);
 });
-
-/** One slot with a gathered job, and the events sent to the core. */
-async function oneSlot(t: TestContext, clock: Clock, options = {}) {
-	const events: Event[] = [];
-	const manifest = fakeManifest(1, 2);
-	const work = workOf(manifest);
-	const slot = new FakeProverSlot('a');
-	const proofTimes = await ProofTimes.load(new MemoryStore(), memoryLog());
-	const manifestStore = new ManifestStore(new MemoryStore());
-	await manifestStore.put(manifest);
-	const folder = temporaryFolder('poster-proving-', t);
-	const spool = { path: join(folder, 'spool'), slotOf: (sector: number) => sector - 1 };
-	await writeFile(spool.path, Buffer.concat(manifest.map((sector) => fakeVanilla(work, sector))));
-	const node = await supervised([slot], { clock, proofTimes, ...options });
-	const proving = new Proving(
-		{ ...node, manifestStore },
-		{
-			spool: async () => spool,
-			times: new StepTimes(),
-			proofTimes,
-			enqueue: (event) => events.push(event),
-			progressed: { emit: () => undefined },
-		},
-	);
-	/** Verifies the proof, as the core would. */
-	const prove = async (spareMs = Number.MAX_SAFE_INTEGER, attempts = 0): Promise<void> => {
-		const told = events.length;
-		const job = { work, slot: 'a', skipped: Bitfield.empty } as const;
-		await proving.prove({ type: 'prove', ...job, attempts, spareMs, usualMs: 60_000 });
-		const proved = events.slice(told).find((event) => event.type === 'proved');
-		if (proved === undefined) return;
-		const { proof } = proved;
-		await proving.verify({
-			type: 'verify',
-			work,
-			hash: resultHash(proof, Bitfield.empty),
-			proof,
-			skipped: Bitfield.empty,
-		});
-	};
-	return { events, work, slot, proofTimes, proving, prove, alarms: node.alarms, verifier: node.verifier };
-}
 
 test('a phase that hangs when another attempt would come too late is left to run', async (t) => {
 	const clock = new ManualClock();

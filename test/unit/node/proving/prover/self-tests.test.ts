@@ -14,12 +14,7 @@ const WORKER = resolve(import.meta.dirname, '../../../../support/fakes/told-work
 const root = temporaryFolder('poster-self-tests-');
 const never = new AbortController().signal;
 
-function plan(
-	text: string,
-	slotFilters: readonly SlotFilter[] = [],
-	winning: readonly number[] = [],
-	memory = 'streaming',
-) {
+function plan(text: string, slotFilters: SlotFilter[] = [], winning: number[] = [], memory = 'streaming') {
 	return planSelfTests({
 		config: parseConfig(text, join(root, 'config.toml')),
 		command: ['cpu-worker'],

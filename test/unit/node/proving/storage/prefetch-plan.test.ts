@@ -57,17 +57,12 @@ test('a sector that exceeds the read or cache limit stays next in line', () => {
 	plan.replace(list(1, 2));
 	const limiter = new ReadLimiter(1);
 	limiter.enter(1);
-	assert.equal(plan.next(limiter, () => true)?.sector.number, 2);
-	assert.equal(
-		plan.next(limiter, () => true),
-		undefined,
-	);
+	const next = (fitsCache = true) => plan.next(limiter, () => fitsCache);
+	assert.equal(next()?.sector.number, 2);
+	assert.equal(next(), undefined);
 	limiter.leave(1);
-	assert.equal(
-		plan.next(limiter, () => false),
-		undefined,
-	);
-	assert.equal(plan.next(limiter, () => true)?.sector.number, 1);
+	assert.equal(next(false), undefined);
+	assert.equal(next()?.sector.number, 1);
 });
 
 test('a sector belongs to the listed partitions with the same commitment and challenge', () => {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import type { SectorChallenge } from '../../../../../src/codec/mesh/vanilla.ts';
 import { type SectorNumber, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
-import { challengeGroup, readOf, sectorKey } from '../../../../../src/node/proving/storage/prefetch-plan.ts';
+import { readOf } from '../../../../../src/node/proving/storage/prefetch-plan.ts';
 import { type ReadOutcome, ReadQueue, VANILLA_ASKED } from '../../../../../src/node/proving/storage/read-queue.ts';
 import { VANILLA_READ_JOBS } from '../../../../../src/node/proving/storage/read-scheduling.ts';
 import { MINER } from '../../../../support/core.ts';
@@ -14,19 +14,14 @@ import { until } from '../../../../support/until.ts';
 import { fakeManifest, workOf } from '../../../../support/work-items.ts';
 
 /** `opened` collects the sectors that were read. */
-function setUp(sectors: number) {
+function setUp(t: TestContext, sectors: number) {
 	const manifest = fakeManifest(...Array.from({ length: sectors }, (_, i) => i));
 	const source = new FakeVanillaSource(MINER, manifest);
 	const queue = new ReadQueue({ source, clock: systemClock, log: memoryLog() });
 	const opened = new Set<SectorNumber>();
-	const { proofType, miner, randomness } = workOf(manifest);
-	const challenge = { proofType, miner, randomness };
-	const read = (index: number, of: SectorChallenge): Promise<ReadOutcome> => {
-		const sector = manifest[index] as (typeof manifest)[number];
-		const group = challengeGroup(of);
-		const folder = source.folderOf(miner, sector.number);
-		return queue.read({ group, key: sectorKey(group, sector), challenge: of, sector, folder }, true);
-	};
+	t.after(() => queue.stop());
+	const challenge = workOf(manifest);
+	const read = (index: number, of: SectorChallenge) => queue.read(readOf(source, of, manifest[index]), true);
 	const ask = (from: number, to: number): void => {
 		for (const { number } of manifest.slice(from, to)) {
 			void read(number, challenge).then((outcome) => 'proof' in outcome && opened.add(number));
@@ -34,14 +29,13 @@ function setUp(sectors: number) {
 	};
 	/** Reads a WinningPoSt sector. */
 	const win = (index: number): Promise<ReadOutcome> => read(index, { ...challenge, proofType: 3 });
-	const keyOf = (index: number): string =>
-		sectorKey(challengeGroup(challenge), manifest[index] as (typeof manifest)[number]);
-	const check = (index: number) => queue.check(readOf(source, challenge, manifest[index] ?? assert.fail()));
+	const keyOf = (index: number): string => readOf(source, challenge, manifest[index]).key;
+	const check = (index: number) => queue.check(readOf(source, challenge, manifest[index]));
 	return { check, source, queue, opened, ask, win, keyOf };
 }
 
-test('hung reads block their own storage path only when they are many, and never another path', async () => {
-	const { source, queue, opened, ask } = setUp(200);
+test('hung reads block their own storage path only when they are many, and never another path', async (t) => {
+	const { source, opened, ask } = setUp(t, 200);
 	for (let sector = 0; sector < 100; sector++) {
 		source.folders.set(sectorNumber(sector), 1);
 		if (sector < limits.vanillaWindow - 1) source.hung.add(sectorNumber(sector));
@@ -50,11 +44,10 @@ test('hung reads block their own storage path only when they are many, and never
 	await until('all others are opened', () => opened.size === 200 - source.hung.size);
 	source.die();
 	await until('those that hung are tried again', () => opened.size === 200);
-	await queue.stop();
 });
 
-test('a hung disk does not delay other disks', async () => {
-	const { source, queue, opened, ask } = setUp(200);
+test('a hung disk does not delay other disks', async (t) => {
+	const { source, opened, ask } = setUp(t, 200);
 	for (let sector = 0; sector < 100; sector++) {
 		source.folders.set(sectorNumber(sector), 1);
 		source.hung.add(sectorNumber(sector));
@@ -62,11 +55,10 @@ test('a hung disk does not delay other disks', async () => {
 	ask(0, 200);
 	await until('all others are opened', () => opened.size === 100);
 	assert.equal(source.attempts.filter((sector) => sector < 100).length, limits.vanillaWindow);
-	await queue.stop();
 });
 
-test('reads are retried after a worker crash, and a sector that keeps crashing it fails alone', async () => {
-	const { source, queue, opened, ask, keyOf } = setUp(100);
+test('reads are retried after a worker crash, and a sector that keeps crashing it fails alone', async (t) => {
+	const { source, queue, opened, ask, keyOf } = setUp(t, 100);
 	source.fatal.add(sectorNumber(4));
 	ask(0, 100);
 	await until(
@@ -74,11 +66,10 @@ test('reads are retried after a worker crash, and a sector that keeps crashing i
 		() => opened.size === 99 && queue.failureOf(keyOf(4)) !== undefined,
 	);
 	assert.equal(source.attempts.filter((sector) => sector === 4).length, 3);
-	await queue.stop();
 });
 
-test('a WinningPoSt sector never waits for WindowPoSt sectors, even after a worker crash', async () => {
-	const { source, queue, opened, ask, win } = setUp(100);
+test('a WinningPoSt sector never waits for WindowPoSt sectors, even after a worker crash', async (t) => {
+	const { source, opened, ask, win } = setUp(t, 100);
 	const all = Array.from({ length: limits.vanillaWindow }, (_, i) => sectorNumber(i));
 	for (const sector of all) source.hung.add(sector);
 	ask(0, 98);
@@ -87,32 +78,29 @@ test('a WinningPoSt sector never waits for WindowPoSt sectors, even after a work
 	assert.ok('proof' in (await win(98)));
 	assert.deepEqual(source.attempts, [...all, ...[99, 99, 99, 98].map(sectorNumber)]);
 	assert.equal(opened.size, 0);
-	await queue.stop();
 });
 
-test('missing is cached for an epoch, and unavailable is not cached', async () => {
-	const { source, queue, keyOf, ask } = setUp(2);
+test('missing is cached for an epoch, and unavailable is not cached', async (t) => {
+	const { source, queue, keyOf, ask } = setUp(t, 2);
 	source.failures.set(sectorNumber(0), 'unavailable');
 	source.failures.set(sectorNumber(1), 'missing');
 	ask(0, 2);
 	await until('it is known', () => queue.failureOf(keyOf(1)) !== undefined);
 	assert.equal(queue.failureOf(keyOf(0)), undefined);
-	await queue.stop();
 });
 
-test('a full queue answers unavailable, except for a WinningPoSt sector', async () => {
-	const { source, queue, opened, ask, win } = setUp(limits.vanillaWindow + VANILLA_ASKED + 2);
+test('a full queue answers unavailable, except for a WinningPoSt sector', async (t) => {
+	const { source, opened, ask, win } = setUp(t, limits.vanillaWindow + VANILLA_ASKED + 2);
 	source.hold();
 	ask(0, limits.vanillaWindow + VANILLA_ASKED + 1);
 	const won = win(limits.vanillaWindow + VANILLA_ASKED + 1);
 	source.release();
 	assert.ok('proof' in (await won));
 	await until('all others are opened', () => opened.size === limits.vanillaWindow + VANILLA_ASKED);
-	await queue.stop();
 });
 
-test('checks wait behind requested sectors, and run one at a time while a proof reads', async () => {
-	const { source, queue, opened, ask, check } = setUp(200);
+test('checks wait behind requested sectors, and run one at a time while a proof reads', async (t) => {
+	const { source, opened, ask, check } = setUp(t, 200);
 	for (const sector of [0, 101]) source.hung.add(sectorNumber(sector));
 	ask(0, 100);
 	const openedBefore: number[] = [];
@@ -124,13 +112,12 @@ test('checks wait behind requested sectors, and run one at a time while a proof 
 	assert.ok((openedBefore[0] ?? 0) >= 100 - limits.vanillaWindow);
 	source.die();
 	await Promise.all(checks);
-	await queue.stop();
 });
 
-test('a healthy path keeps several reads in flight, however many paths hang', async () => {
+test('a healthy path keeps several reads in flight, however many paths hang', async (t) => {
 	for (const paths of [1, 6, 40]) {
 		const hung = paths * limits.vanillaWindow;
-		const { source, queue, ask } = setUp(hung + 100);
+		const { source, ask } = setUp(t, hung + 100);
 		for (let sector = 0; sector < hung + 100; sector++) {
 			source.folders.set(sectorNumber(sector), Math.min(paths, Math.floor(sector / limits.vanillaWindow)));
 			source.hung.add(sectorNumber(sector));
@@ -140,13 +127,12 @@ test('a healthy path keeps several reads in flight, however many paths hang', as
 		const depth = source.attempts.filter((sector) => sector >= hung).length;
 		assert.ok(depth >= { 1: limits.vanillaWindow, 6: 4, 40: 1 }[paths], `${depth} beside ${paths}`);
 		assert.ok(source.attempts.length <= VANILLA_READ_JOBS);
-		await queue.stop();
 	}
 });
 
-test('the requests and checks that wait for a hung path leave room for those of other paths', async () => {
+test('the requests and checks that wait for a hung path leave room for those of other paths', async (t) => {
 	const hung = VANILLA_ASKED + 2 * limits.vanillaWindow;
-	const { source, queue, opened, ask, check } = setUp(hung + 2);
+	const { source, opened, ask, check } = setUp(t, hung + 2);
 	for (let sector = 0; sector < hung; sector++) {
 		source.folders.set(sectorNumber(sector), 1);
 		source.hung.add(sectorNumber(sector));
@@ -156,5 +142,4 @@ test('the requests and checks that wait for a hung path leave room for those of 
 	ask(1, hung + 1);
 	await until('the healthy sector is read', () => opened.size === 1);
 	assert.ok('proof' in (await check(hung + 1)));
-	await queue.stop();
 });

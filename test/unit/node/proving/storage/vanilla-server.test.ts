@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import type { Manifest } from '../../../../../src/codec/mesh/manifest.ts';
 import type { VanillaRequest } from '../../../../../src/codec/mesh/vanilla.ts';
 import {
@@ -31,7 +31,7 @@ import { fakeManifest, type WorkOptions, workOf } from '../../../../support/work
 const V = proofShape(10).vanillaBytes;
 const never = new AbortController().signal;
 
-function setUp(manifest: Manifest, cacheSectors = 1000, clock = systemClock) {
+function setUp(t: TestContext, manifest: Manifest, cacheSectors = 1000, clock = systemClock) {
 	const source = new FakeVanillaSource(MINER, manifest);
 	const log = memoryLog();
 	const events: EventOf<'opened'>[] = [];
@@ -39,7 +39,8 @@ function setUp(manifest: Manifest, cacheSectors = 1000, clock = systemClock) {
 		{ source, clock, log, metrics: memoryMetrics() },
 		{ cacheBytes: cacheSectors * V, emit: (event) => events.push(event) },
 	);
-	return { source, server, events, log };
+	t.after(() => server.stop());
+	return { manifest, source, server, events, log };
 }
 
 const ahead = (manifest: Manifest, options: WorkOptions = {}) => ({
@@ -72,10 +73,11 @@ async function collect(server: VanillaServer, request: VanillaRequest, signal = 
 
 const sectorsOf = (records: readonly VanillaRecord[]): number[] => records.map(({ sector }) => sector);
 const range = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, i) => from + i);
+const firstSectors = (count: number): Manifest => fakeManifest(...range(0, count));
 
 test('reads of named leaves share the read queue, but only equal leaves share a read', async (t) => {
 	const manifest = fakeManifest(1);
-	const { source, server } = setUp(manifest);
+	const { source, server } = setUp(t, manifest);
 	const generate = t.mock.method(source, 'generate');
 	const read = (challenges) => server.readLeaves({ ...requestFor(manifest), challenges }, manifest[0]);
 	await Promise.all([read([1, 2]), read([1, 2]), read([3, 4])]);
@@ -85,9 +87,8 @@ test('reads of named leaves share the read queue, but only equal leaves share a 
 	);
 });
 
-test('each requested sector gets one proof or one failure', async () => {
-	const manifest = fakeManifest(...range(0, 100));
-	const { source, server } = setUp(manifest);
+test('each requested sector gets one proof or one failure', async (t) => {
+	const { manifest, source, server } = setUp(t, firstSectors(100));
 	source.failures.set(sectorNumber(7), 'unreadable');
 	const request = requestFor(manifest);
 	const records = await collect(server, request);
@@ -96,12 +97,10 @@ test('each requested sector gets one proof or one failure', async () => {
 		if (i === 7) assert.deepEqual(record, { sector: 7, failure: 'unreadable' });
 		else assert.deepEqual(record, { sector: i, proof: fakeVanilla(request, manifest[i] as (typeof manifest)[0]) });
 	}
-	await server.stop();
 });
 
-test('a bounded number of failed sectors is logged, each once with its reason', async () => {
-	const manifest = fakeManifest(...range(0, 20));
-	const { source, server, log } = setUp(manifest);
+test('a bounded number of failed sectors is logged, each once with its reason', async (t) => {
+	const { manifest, source, server, log } = setUp(t, firstSectors(20));
 	for (const { number } of manifest) source.failures.set(number, 'short');
 	server.prefetch([ahead(manifest)]);
 	await until('all were tried', () => source.attempts.length === 20);
@@ -117,53 +116,46 @@ test('a bounded number of failed sectors is logged, each once with its reason', 
 	assert.deepEqual(named[0], { level: 'warn', message: 'cannot generate a vanilla proof', facts: about });
 });
 
-test('a prefetched proof is served without another read', async () => {
-	const manifest = fakeManifest(...range(0, 40));
-	const { source, server, events } = setUp(manifest);
+test('a prefetched proof is served without another read', async (t) => {
+	const { manifest, source, server, events } = setUp(t, firstSectors(40));
 	server.prefetch([ahead(manifest)]);
 	await until('all opened ahead', () => source.attempts.length === 40 && events.length > 0);
 	assert.deepEqual(sectorsOf(await collect(server, requestFor(manifest))), range(0, 40));
 	assert.equal(source.attempts.length, 40);
-	await server.stop();
 });
 
-test('concurrent reads are spread over the whole partition', async () => {
-	const manifest = fakeManifest(...range(0, 320));
-	const ways: ((server: VanillaServer) => unknown)[] = [
-		(server) => server.prefetch([ahead(manifest)]),
-		(server) => collect(server, requestFor(manifest)),
-	];
-	for (const [way, read] of ways.entries()) {
-		const { source, server } = setUp(manifest);
-		read(server);
+const WAYS_TO_READ = {
+	prefetch: (server, manifest) => server.prefetch([ahead(manifest)]),
+	request: (server, manifest) => collect(server, requestFor(manifest)),
+};
+
+test('concurrent reads are spread over the whole partition', async (t) => {
+	const manifest = firstSectors(320);
+	for (const [way, read] of Object.entries(WAYS_TO_READ)) {
+		const { source, server } = setUp(t, manifest);
+		read(server, manifest);
 		await until('all were read', () => source.attempts.length === 320);
-		assert.ok(Math.max(...source.attempts.slice(0, 32)) >= 240, `way ${way}`);
-		await server.stop();
+		assert.ok(Math.max(...source.attempts.slice(0, 32)) >= 240, way);
 	}
 });
 
-test('a hung disk does not delay the sectors of other disks', async () => {
-	const manifest = fakeManifest(...range(0, 320));
-	const ways: ((server: VanillaServer) => unknown)[] = [
-		(server) => server.prefetch([ahead(manifest)]),
-		(server) => collect(server, requestFor(manifest)),
-	];
-	for (const read of ways) {
-		const { source, server } = setUp(manifest);
+test('a hung disk does not delay the sectors of other disks', async (t) => {
+	const manifest = firstSectors(320);
+	for (const read of Object.values(WAYS_TO_READ)) {
+		const { source, server } = setUp(t, manifest);
 		for (const sector of range(0, 320).filter((number) => number % 3 > 0)) {
 			source.folders.set(sectorNumber(sector), 1);
 			source.hung.add(sectorNumber(sector));
 		}
-		read(server);
+		read(server, manifest);
 		await until('all others were read', () => source.attempts.filter((sector) => sector % 3 === 0).length === 107);
-		await server.stop();
 	}
 });
 
-test('partitions are prefetched in list order, and every outcome reaches the core', async () => {
+test('partitions are prefetched in list order, and every outcome reaches the core', async (t) => {
 	const first = fakeManifest(...range(50, 70));
 	const second = fakeManifest(...range(0, 20));
-	const { source, server, events } = setUp([...first, ...second]);
+	const { source, server, events } = setUp(t, [...first, ...second]);
 	server.prefetch([
 		ahead(first, { partition: 1 }),
 		ahead(second, { partition: 2, randomness: hex32('11'.repeat(32)) }),
@@ -177,12 +169,10 @@ test('partitions are prefetched in list order, and every outcome reaches the cor
 		[...source.attempts].sort((a, b) => a - b),
 		[...range(0, 20), ...range(50, 70)],
 	);
-	await server.stop();
 });
 
-test('a full cache pauses prefetching, and only served proofs are evicted', async () => {
-	const manifest = fakeManifest(...range(0, 30));
-	const { source, server } = setUp(manifest, 10);
+test('a full cache pauses prefetching, and only served proofs are evicted', async (t) => {
+	const { manifest, source, server } = setUp(t, firstSectors(30), 10);
 	server.prefetch([ahead(manifest)]);
 	await until('the cache is full', () => source.attempts.length === 10);
 	const taken = source.attempts.slice(0, 4).sort((a, b) => a - b) as SectorNumber[];
@@ -197,20 +187,17 @@ test('a full cache pauses prefetching, and only served proofs are evicted', asyn
 		source.attempts.slice(before).filter((sector) => unread.has(sector)),
 		[],
 	);
-	await server.stop();
 });
 
-test('a requested sector is read even when the cache is full', async () => {
-	const manifest = fakeManifest(...range(0, 30));
-	const { source, server } = setUp(manifest, 10);
+test('a requested sector is read even when the cache is full', async (t) => {
+	const { manifest, source, server } = setUp(t, firstSectors(30), 10);
 	server.prefetch([ahead(manifest)]);
 	await until('the cache is full', () => source.attempts.length === 10);
 	assert.deepEqual(sectorsOf(await collect(server, requestFor(manifest.slice(25)))), range(25, 30));
-	await server.stop();
 });
 
 test('with the real core, prefetched proofs stay cached until the partition has a result', async () => {
-	const manifest = fakeManifest(...range(0, 300));
+	const manifest = firstSectors(300);
 	const sectors = Bitfield.of(range(0, 300));
 	const source = new FakeVanillaSource(MINER, manifest);
 	const bench = new CoreBench({ store: ['storage', 'prover'], a: ['chain'], b: ['chain'] });
@@ -246,9 +233,8 @@ test('with the real core, prefetched proofs stay cached until the partition has 
 	await server.stop();
 });
 
-test('only a relisted sector is read again', async () => {
-	const manifest = fakeManifest(...range(0, 20));
-	const { source, server, events } = setUp(manifest);
+test('only a relisted sector is read again', async (t) => {
+	const { manifest, source, server, events } = setUp(t, firstSectors(20));
 	const whole = ahead(manifest);
 	server.prefetch([whole]);
 	await until('all opened', () => events.reduce((sum, { ok }) => sum + ok.size, 0) === 20);
@@ -258,12 +244,10 @@ test('only a relisted sector is read again', async () => {
 	assert.equal(source.attempts[20], 3);
 	await collect(server, requestFor(manifest));
 	assert.equal(source.attempts.length, 21);
-	await server.stop();
 });
 
-test('requested sectors are served before prefetches', async () => {
-	const manifest = fakeManifest(...range(0, 200));
-	const { source, server } = setUp(manifest);
+test('requested sectors are served before prefetches', async (t) => {
+	const { manifest, source, server } = setUp(t, firstSectors(200));
 	source.hold();
 	server.prefetch([ahead(manifest)]);
 	const asked = collect(server, requestFor(manifest.slice(190)));
@@ -272,12 +256,11 @@ test('requested sectors are served before prefetches', async () => {
 	// Reads that had already started finish first.
 	const last = Math.max(...range(190, 200).map((sector) => source.attempts.indexOf(sector as SectorNumber)));
 	assert.ok(last < limits.vanillaWindow + 10, `it was the ${last}th`);
-	await server.stop();
 });
 
-test('a failed sector is reported and not retried before the next epoch', async () => {
+test('a failed sector is reported and not retried before the next epoch', async (t) => {
 	const manifest = fakeManifest(1, 2, 3);
-	const { source, server, events } = setUp(manifest);
+	const { source, server, events } = setUp(t, manifest);
 	source.failures.set(sectorNumber(2), 'missing');
 	const work = ahead(manifest);
 	const told = (code: string): number =>
@@ -296,12 +279,11 @@ test('a failed sector is reported and not retried before the next epoch', async 
 	source.failures.clear();
 	server.epochPassed();
 	await until('opened', () => events.some(({ ok }) => ok.has(2)));
-	await server.stop();
 });
 
-test('a request with a wrong commitment does not affect the right one', async () => {
+test('a request with a wrong commitment does not affect the right one', async (t) => {
 	const manifest = fakeManifest(1, 2);
-	const { server } = setUp(manifest);
+	const { server } = setUp(t, manifest);
 	const wrong = manifest.map((sector) => ({ ...sector, commR: hex32('00'.repeat(32)) }));
 	const [bad, good] = await Promise.all([collect(server, requestFor(wrong)), collect(server, requestFor(manifest))]);
 	assert.deepEqual(
@@ -309,12 +291,10 @@ test('a request with a wrong commitment does not affect the right one', async ()
 		['mismatch', 'mismatch'],
 	);
 	assert.ok(good.every((record) => 'proof' in record));
-	await server.stop();
 });
 
-test('a sector that crashes the worker fails alone and is not retried before the next epoch', async () => {
-	const manifest = fakeManifest(...range(0, 100));
-	const { source, server, events } = setUp(manifest);
+test('a sector that crashes the worker fails alone and is not retried before the next epoch', async (t) => {
+	const { manifest, source, server, events } = setUp(t, firstSectors(100));
 	source.fatal.add(sectorNumber(4));
 	const records = await collect(server, requestFor(manifest));
 	assert.deepEqual(
@@ -329,24 +309,20 @@ test('a sector that crashes the worker fails alone and is not retried before the
 	source.fatal.clear();
 	assert.ok((await collect(server, requestFor(manifest))).every((record) => 'proof' in record));
 	assert.deepEqual(events, [], 'a dead worker says nothing about a sector');
-	await server.stop();
 });
 
-test('the server reads at most one window ahead of a stalled consumer', async () => {
-	const manifest = fakeManifest(...range(0, 500));
-	const { source, server } = setUp(manifest);
+test('the server reads at most one window ahead of a stalled consumer', async (t) => {
+	const { manifest, source, server } = setUp(t, firstSectors(500));
 	const reading = server.generate(requestFor(manifest), never);
 	await reading.next();
 	await until('the window is full', () => source.attempts.length >= limits.vanillaWindow);
 	await new Promise((resolve) => setImmediate(resolve));
 	assert.ok(source.attempts.length <= 3 * limits.vanillaWindow, `${source.attempts.length} were read`);
 	await reading.return(undefined);
-	await server.stop();
 });
 
-test('a stream resets on a malformed request, completes a valid one and stops on abort', async () => {
-	const manifest = fakeManifest(...range(0, 50));
-	const { server, source } = setUp(manifest);
+test('a stream resets on a malformed request, completes a valid one and stops on abort', async (t) => {
+	const { manifest, server, source } = setUp(t, firstSectors(50));
 	const server0 = new MemoryStreams(nodeId('s'), () => undefined);
 	const client = new MemoryStreams(nodeId('c'), () => server0);
 	serveVanilla(server0, server);
@@ -365,12 +341,10 @@ test('a stream resets on a malformed request, completes a valid one and stops on
 	cut.abort(new Error('enough'));
 	await until('the stream is gone', () => client.open.size === 0);
 	source.release();
-	await server.stop();
 });
 
-test('a proof that arrives after its requester has left serves the next request', async () => {
-	const manifest = fakeManifest(...range(0, 100));
-	const { source, server } = setUp(manifest);
+test('a proof that arrives after its requester has left serves the next request', async (t) => {
+	const { manifest, source, server } = setUp(t, firstSectors(100));
 	source.hold();
 	server.prefetch([ahead(manifest)]);
 	const left = new AbortController();
@@ -383,13 +357,12 @@ test('a proof that arrives after its requester has left serves the next request'
 	await until('all were read', () => source.attempts.length >= 100);
 	assert.ok((await collect(server, requestFor(manifest))).every((record) => 'proof' in record));
 	assert.equal(source.attempts.length, 100);
-	await server.stop();
 });
 
-test('responses that wait for a slow path free their streams, and the late proofs still count', async () => {
+test('responses that wait for a slow path free their streams, and the late proofs still count', async (t) => {
 	const manifest = fakeManifest(1, 2, 3);
 	const clock = new ManualClock();
-	const { source, server } = setUp(manifest, 1000, clock);
+	const { source, server } = setUp(t, manifest, 1000, clock);
 	const stall = async () => {
 		await new Promise(setImmediate);
 		clock.advance(VANILLA_STALL_MS);
@@ -410,5 +383,4 @@ test('responses that wait for a slow path free their streams, and the late proof
 	await unlisted;
 	await ask(0);
 	assert.deepEqual([sectorsOf(answers.filter((one) => 'proof' in one)), source.attempts.length], [[3, 1], 3]);
-	await server.stop();
 });

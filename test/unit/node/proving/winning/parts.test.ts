@@ -30,7 +30,7 @@ function way(name: string, begun: string[]) {
 test('a failed attempt starts the next, and the first success aborts the rest', async () => {
 	const clock = new ManualClock();
 	const begun: string[] = [];
-	const [a, b, c, d] = ['a', 'b', 'c', 'd'].map((name) => way(name, begun)) as [Attempt, Attempt, Attempt, Attempt];
+	const [a, b, c, d] = ['a', 'b', 'c', 'd'].map((name) => way(name, begun));
 	const result = firstGood(clock, [a, b, c, d], 2, never);
 	assert.deepEqual(begun, ['a', 'b']);
 	a.end.reject(new Error('no'));
@@ -42,7 +42,6 @@ test('a failed attempt starts the next, and the first success aborts the rest', 
 	assert.deepEqual(begun, ['a', 'b', 'c'], 'nobody else is troubled');
 	assert.equal(clock.timers, 0);
 });
-type Attempt = ReturnType<typeof way>;
 
 test('firstGood rejects when all attempts fail, when there are none, and on abort', async () => {
 	const clock = new ManualClock();
@@ -66,13 +65,7 @@ test('the shared signal is aborted after all attempts fail', async () => {
 test('a slow attempt starts one more and can still win', async () => {
 	const clock = new ManualClock();
 	const begun: string[] = [];
-	const [a, b, c, d, e] = ['a', 'b', 'c', 'd', 'e'].map((name) => way(name, begun)) as [
-		Attempt,
-		Attempt,
-		Attempt,
-		Attempt,
-		Attempt,
-	];
+	const [a, b, c, d, e] = ['a', 'b', 'c', 'd', 'e'].map((name) => way(name, begun));
 	const result = firstGood(clock, [a, { ...b, patienceMs: 9_000 }, c, d, e], 2, never);
 	clock.advance(1_999);
 	assert.deepEqual(begun, ['a', 'b']);
@@ -93,7 +86,7 @@ test('a slow attempt starts one more and can still win', async () => {
 test('no attempt starts after a success or an abort', async () => {
 	const clock = new ManualClock();
 	const begun: string[] = [];
-	const [a, b, c] = ['a', 'b', 'c'].map((name) => way(name, begun)) as [Attempt, Attempt, Attempt];
+	const [a, b, c] = ['a', 'b', 'c'].map((name) => way(name, begun));
 	const result = firstGood(clock, [a, b, c], 2, never);
 	a.end.resolve('a');
 	b.end.reject(new Error('given up'));
@@ -101,7 +94,7 @@ test('no attempt starts after a success or an abort', async () => {
 	await setImmediate();
 	assert.deepEqual(begun.splice(0), ['a', 'b']);
 	const stop = new AbortController();
-	const [d, e] = ['d', 'e'].map((name) => way(name, begun)) as [Attempt, Attempt];
+	const [d, e] = ['d', 'e'].map((name) => way(name, begun));
 	const left = firstGood(clock, [d, e], 1, stop.signal);
 	stop.abort(new Error('enough'));
 	d.end.reject(stop.signal.reason);

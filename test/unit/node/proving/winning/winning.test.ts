@@ -52,6 +52,7 @@ const sector = { number: sectorNumber(7), commR: fakeCommR(1000, 7) };
 const challenge: WinningChallenge = { proofType: 3, miner, randomness: hex32(`${'5b'.repeat(31)}1b`), sector };
 const statement = { proofType: 3, miner, randomness: challenge.randomness, sectors: [sector] };
 const vanilla = fakeVanilla(challenge, sector);
+const silent = (): Promise<never> => new Promise(() => undefined);
 
 async function setUp({ perEpoch = 4, clock = patientClock } = {}) {
 	const peers = new Map<NodeId, MemoryStreams>();
@@ -66,27 +67,22 @@ async function setUp({ perEpoch = 4, clock = patientClock } = {}) {
 		peers.set(nodeId(name), made);
 		return made;
 	};
-	const serve = (name: string, parts: Partial<ConstructorParameters<typeof WinningServer>[0]>): void => {
-		const budget = budgetOf(perEpoch);
-		const all = {
-			local: undefined,
-			prover: undefined,
-			budget,
-			serves: () => true,
-			clock,
-			metrics: memoryMetrics(),
-			...parts,
-		};
-		new WinningServer(all).serveOn(joined(name));
+	const serve = (name: string, parts = {}): void => {
+		const usual = { budget: budgetOf(perEpoch), serves: () => true, clock, metrics: memoryMetrics() };
+		new WinningServer({ ...usual, ...parts }).serveOn(joined(name));
 	};
 	const localOf = (committed: readonly (typeof sector)[], source = new FakeVanillaSource(miner, committed)) =>
 		new VanillaServer(
 			{ source, clock: patientClock, log, metrics: memoryMetrics() },
-			{ cacheBytes: 0, threads: 1, emit: () => assert.fail('it belongs to no work') },
+			{ cacheBytes: 0, emit: () => assert.fail('it belongs to no work') },
 		);
 	const holder = (name: string, committed: readonly (typeof sector)[], source?: FakeVanillaSource): void => {
 		serve(name, { local: localOf(committed, source) });
 		holders.push(nodeId(name));
+	};
+	const addProver = (name: string, prover: WinningProver): void => {
+		serve(name, { prover });
+		provers.push(nodeId(name));
 	};
 	/** A peer with scripted responses. */
 	const answering = (name: string, to: NodeId[], answer: (kind: string) => Uint8Array | Promise<Uint8Array>): void => {
@@ -101,8 +97,6 @@ async function setUp({ perEpoch = 4, clock = patientClock } = {}) {
 		streams,
 		checker,
 		verifier: new FakeVerifier(),
-		local: undefined,
-		prover: undefined,
 		budget: budgetOf(perEpoch),
 		proofTypes: [3],
 		holders: () => holders,
@@ -112,7 +106,7 @@ async function setUp({ perEpoch = 4, clock = patientClock } = {}) {
 		log,
 		metrics: memoryMetrics(),
 	});
-	return { requests, checker, holders, provers, holder, serve, answering, streams, log };
+	return { requests, checker, holders, provers, holder, addProver, serve, answering, streams, log };
 }
 
 let slots = 0;
@@ -155,6 +149,12 @@ async function proveTwice(prover: WinningProver): Promise<void> {
 	for (let i = 0; i < 2; i++) await prover.prove(challenge, vanilla, never);
 }
 
+async function warmProver(): Promise<WinningProver> {
+	const { prover } = await proverOf();
+	await proveTwice(prover);
+	return prover;
+}
+
 test('a request that ends during the check records that its sector had been read', async () => {
 	const { requests, checker, holder } = await setUp();
 	holder('holds', [sector]);
@@ -176,11 +176,8 @@ test('a request succeeds despite faulty storage nodes and faulty, cold or missin
 	mesh.holder('lacks', []);
 	mesh.holder('holds', [sector]);
 	mesh.provers.push(nodeId('gone'));
-	const cold = await proverOf();
-	const warm = await proverOf();
-	mesh.serve('cold', { prover: cold.prover });
-	mesh.serve('warm', { prover: warm.prover });
-	mesh.provers.push(nodeId('cold'), nodeId('warm'));
+	mesh.addProver('cold', (await proverOf()).prover);
+	mesh.addProver('warm', await warmProver());
 	const forged = Buffer.from(fakeProof(statement));
 	forged[5] = (forged[5] ?? 0) ^ 1;
 	for (const [name, bytes] of [
@@ -189,7 +186,6 @@ test('a request succeeds despite faulty storage nodes and faulty, cold or missin
 	] as const) {
 		mesh.answering(name, mesh.provers, (kind) => encodeWinningAnswer(kind === 'offer' ? 0 : bytes));
 	}
-	await proveTwice(warm.prover);
 	const { proof, prover } = await mesh.requests.prove(challenge, never);
 	assert.deepEqual([...proof], [...fakeProof(statement)]);
 	assert.equal(prover, 'warm');
@@ -204,16 +200,12 @@ test('a request finishes in time despite two silent storage nodes and two silent
 	const isPatience = (ms: number) => ms < limits.winningMs && ms !== WINNING_OFFER_MS && ms !== OFFER_GRACE_MS;
 	const after: Clock['after'] = (ms, run) => (isPatience(ms) ? soon : patientClock).after(ms, run);
 	const mesh = await setUp({ clock: { ...patientClock, after } });
-	const silent = (): Promise<never> => new Promise(() => undefined);
 	for (const name of ['mute', 'dumb']) mesh.answering(name, mesh.holders, silent);
 	mesh.holder('holds', [sector]);
 	for (const name of ['slow', 'slower']) {
 		mesh.answering(name, mesh.provers, (kind) => (kind === 'offer' ? encodeWinningAnswer(0) : silent()));
 	}
-	const warm = await proverOf();
-	await proveTwice(warm.prover);
-	mesh.serve('warm', { prover: warm.prover });
-	mesh.provers.push(nodeId('warm'));
+	mesh.addProver('warm', await warmProver());
 	assert.equal((await mesh.requests.prove(challenge, never)).prover, 'warm');
 });
 
@@ -233,10 +225,9 @@ async function withLateProver(ms, offer) {
 		mesh.answering('near', mesh.provers, (kind) => encodeWinningAnswer(kind === 'offer' ? 5_000 : proof));
 	return { ...mesh, near };
 }
-const noAnswer = () => new Promise(() => undefined);
 
 test('an unreachable prover delays a block only briefly', async () => {
-	const { requests, near } = await withLateProver(OFFER_GRACE_MS, noAnswer);
+	const { requests, near } = await withLateProver(OFFER_GRACE_MS, silent);
 	near(fakeProof(statement));
 	assert.partialDeepStrictEqual(await requests.prove(challenge, never), { prover: 'near', ms: OFFER_GRACE_MS });
 });
@@ -256,7 +247,7 @@ test('a late offer still saves the block, alone or beside a prover that fails', 
 });
 
 test('without any offer, Lotus gets its answer after the time for offers', async () => {
-	const { requests } = await withLateProver(WINNING_OFFER_MS, noAnswer);
+	const { requests } = await withLateProver(WINNING_OFFER_MS, silent);
 	await assert.rejects(
 		requests.prove(challenge, never, undefined, async () => vanilla),
 		{ code: 'winning-no-prover' },
@@ -265,11 +256,7 @@ test('without any offer, Lotus gets its answer after the time for offers', async
 
 test("the caller's own source races the storage nodes, and either one suffices", async () => {
 	const mesh = await setUp({ clock: new ManualClock() });
-	const warm = await proverOf();
-	await proveTwice(warm.prover);
-	mesh.serve('warm', { prover: warm.prover });
-	mesh.provers.push(nodeId('warm'));
-	const silent = (): Promise<never> => new Promise(() => undefined);
+	mesh.addProver('warm', await warmProver());
 	mesh.holder('holds', [sector]);
 	for (const read of [silent, async () => new Uint8Array(vanilla.length)]) {
 		await mesh.requests.prove(challenge, never, undefined, read);
@@ -301,8 +288,7 @@ test('a caller without a prover of its own waits for one that is warming up', as
 	const { prover } = await proverOf();
 	const mesh = await setUp({ clock: withShortSleeps(() => proveTwice(prover)) });
 	mesh.holder('holds', [sector]);
-	mesh.serve('warming', { prover });
-	mesh.provers.push(nodeId('warming'));
+	mesh.addProver('warming', prover);
 	const asLotus = mesh.requests.prove(challenge, never, undefined, async () => vanilla);
 	await assert.rejects(asLotus, { code: 'winning-no-prover' });
 	assert.equal((await mesh.requests.prove(challenge, never)).prover, nodeId('warming'));
@@ -313,8 +299,7 @@ test('a missing storage node and a missing warm prover have distinct errors', as
 	mesh.holder('lacks', []);
 	await assert.rejects(mesh.requests.prove(challenge, never), { code: 'winning-no-holder' });
 	mesh.holder('holds', [sector]);
-	mesh.serve('cold', { prover: (await proverOf()).prover });
-	mesh.provers.push(nodeId('cold'));
+	mesh.addProver('cold', (await proverOf()).prover);
 	await assert.rejects(mesh.requests.prove(challenge, never), { code: 'winning-no-prover' });
 	await assert.rejects(mesh.requests.prove({ ...challenge, proofType: 0 }, never), { code: 'winning-no-key' });
 });
@@ -325,7 +310,7 @@ test('both client and server enforce the rate limit', async () => {
 	for (const code of ['winning-no-holder', 'winning-no-holder', 'winning-budget']) {
 		await assert.rejects(mesh.requests.prove(challenge, never), { code });
 	}
-	mesh.serve('holds', { local: undefined });
+	mesh.serve('holds');
 	const codes = [];
 	for (let i = 0; i < 3; i++) {
 		const options = { timeoutMs: 60_000, maxResponseBytes: limits.winningBytes };
@@ -340,7 +325,7 @@ test('both client and server enforce the rate limit', async () => {
 
 test('a peer is served only for its miners, and malformed requests are rejected', async () => {
 	const mesh = await setUp();
-	mesh.serve('strict', { local: undefined, serves: (peer, of) => peer === nodeId('me') && of !== miner });
+	mesh.serve('strict', { serves: (peer, of) => peer === nodeId('me') && of !== miner });
 	const call = (bytes: Uint8Array) =>
 		mesh.streams.call(nodeId('strict'), WINNING_PROTOCOL, bytes, { timeoutMs: 60_000, maxResponseBytes: 1_000 });
 	const answer = await call(encodeWinningRequest({ kind: 'offer', proofType: 3, miner }));
@@ -504,13 +489,8 @@ test('a prover that is too slow for a block is withdrawn, still proves, and retu
 	t.after(() => prover.stop());
 	told.length = 0;
 	await measured(WINNING_MEASURE_MS);
-	assert.deepEqual(
-		[state(), told],
-		[
-			[[], ['winning-slow']],
-			['stopped', 'goes on'],
-		],
-	);
+	assert.deepEqual(state(), [[], ['winning-slow']]);
+	assert.deepEqual(told, ['stopped', 'goes on']);
 	proofMs = 15_000;
 	await measured(2 * WINNING_MEASURE_MS);
 	assert.deepEqual(state(), [[3], []]);

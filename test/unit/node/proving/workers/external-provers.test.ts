@@ -13,6 +13,14 @@ import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 const root = temporaryFolder('poster-externals-');
 const program = (name: string): string => resolve(import.meta.dirname, '../../../../support/fakes', name);
 
+function start(t, text: string, scratch: string) {
+	const config = parseConfig(text, join(root, 'config.toml'));
+	const options = { config, command: ['poster-native'], scratch: join(root, scratch) };
+	const workers = startWorkers({ clock: systemClock, log: memoryLog() }, options);
+	t.after(() => workers.close());
+	return workers;
+}
+
 test('slots are ordered by weight, and an external prover proves local sectors', async (t) => {
 	const node = JSON.stringify(process.execPath);
 	const text = `
@@ -24,15 +32,7 @@ external = [
 	{ bin = ${node}, args = ["${program('damocles-prover.ts')}"], protocol = "damocles", weight = 5, ready_timeout_ms = 30000 },
 	{ bin = ${node}, args = ["${program('example-prover.ts')}"], concurrency = 2, weight = 0, ready_timeout_ms = 30000 },
 ]`;
-	const workers = startWorkers(
-		{ clock: systemClock, log: memoryLog() },
-		{
-			config: parseConfig(text, join(root, 'config.toml')),
-			command: ['poster-native'],
-			scratch: join(root, 'scratch'),
-		},
-	);
-	t.after(() => workers.close());
+	const workers = start(t, text, 'scratch');
 	assert.deepEqual(
 		workers.slots.map(({ name }) => name),
 		['external-0-node', 'cpu-0', 'external-1-node-0', 'external-1-node-1'],
@@ -55,15 +55,7 @@ test('a slot runs on the cores that it is given', { skip: process.platform !== '
 	const [core = ''] = (await allowed('/proc/self/status')).split(/[-,]/);
 	const told = join(root, 'status');
 	const line = JSON.stringify(['/bin/sh', '-c', `cat /proc/self/status > ${told}`]);
-	const workers = startWorkers(
-		{ clock: systemClock, log: memoryLog() },
-		{
-			config: parseConfig(`[prover]\nslots = [{ worker = ${line}, cpus = "${core}" }]`, join(root, 'config.toml')),
-			command: ['poster-native'],
-			scratch: join(root, 'bound'),
-		},
-	);
-	t.after(() => workers.close());
+	const workers = start(t, `[prover]\nslots = [{ worker = ${line}, cpus = "${core}" }]`, 'bound');
 	const statement = { proofType: 10, miner: actorId(1000), randomness: hex32('00'.repeat(32)), sectors: [] };
 	const job = { statement, spool: { path: told, slotOf: () => 0 } };
 	const run = workers.slots[0]?.prove(job, () => undefined, new AbortController().signal);

@@ -67,16 +67,11 @@ test('spare slots come last and do not exist with the stock engine', (t) => {
 	const names = (text: string): unknown =>
 		workers(t, text, [join(FAKES, 'gpu-worker.ts')]).slots.map(({ name, spareOf }) => [name, spareOf]);
 	const slots = '[prover]\nslots = [{ kind = "gpu", device = 0 }, { kind = "gpu", device = 1 }]\n';
-	assert.deepEqual(names(slots), [
-		['gpu-0-device-0', undefined],
-		['gpu-1-device-1', undefined],
-		['gpu-0-device-0-ahead', 'gpu-0-device-0'],
-		['gpu-1-device-1-ahead', 'gpu-1-device-1'],
-	]);
 	const own = [
 		['gpu-0-device-0', undefined],
 		['gpu-1-device-1', undefined],
 	];
+	assert.deepEqual(names(slots), [...own, ...own.map(([name]) => [`${name}-ahead`, name])]);
 	assert.deepEqual(names(`${slots}[proofs]\nengine = "stock"\n`), own);
 	assert.deepEqual(names('[prover]\nslots = [{ kind = "gpu", worker = ["/w"] }]\n'), [['gpu-0', undefined]]);
 });

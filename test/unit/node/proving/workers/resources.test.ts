@@ -3,7 +3,6 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
 import { test } from 'node:test';
-import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { coresOf } from '../../../../../src/node/base/config/values/cpu-list.ts';
 import {
@@ -26,15 +25,11 @@ function wanted(prover: string, proofTypes: readonly number[], members = 3) {
 test('slots that do not fit into memory are refused with advice', () => {
 	const stock = '\n[proofs]\nengine = "stock"';
 	checkResources(wanted(`slots = 4${stock}`, [10, 13]), plenty);
-	assert.throws(
-		() => checkResources(wanted(`slots = 6${stock}`, [10, 13]), plenty),
-		(error) => {
-			assert.ok(isPosterError(error, 'prover-memory'));
-			assert.match(error.message, /6 for window 32GiB\) need 601\.3 GB of memory, but only 512\.0 GB/);
-			assert.match(error.advice ?? '', /proof_types.*memory_bytes/);
-			return true;
-		},
-	);
+	assert.throws(() => checkResources(wanted(`slots = 6${stock}`, [10, 13]), plenty), {
+		code: 'prover-memory',
+		message: /6 for window 32GiB\) need 601\.3 GB of memory, but only 512\.0 GB/,
+		advice: /proof_types.*memory_bytes/,
+	});
 	checkResources(wanted('slots = 6', [10]), { ...plenty, memoryBytes: GB });
 	checkResources(wanted(`slots = 6\nmemory_bytes = 700000000000${stock}`, [13]), plenty);
 });
