@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
-import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
@@ -24,64 +24,50 @@ const root = temporaryFolder('poster-config-');
 const parse = (text: string): ReturnType<typeof parseConfig> => parseConfig(text, '/etc/poster/config.toml');
 
 /** Invalid configs and their expected errors. */
-const bad: readonly (readonly [text: string, code: string, names: RegExp])[] = [
-	['[network]\nlisten = []', 'config-invalid', /network\.listen: length must be at least 1/],
-	['[network]\nlisten = ["/ip4/nowhere"]', 'config-invalid', /network\.listen\[0\]: expected a multiaddr/],
-	['[network]\nbootstrap = ["/ip4/1.2.3.4/tcp/1/p2p/12D3KooW"]', 'config-invalid', /peer id is incomplete/],
-	['[network]\nlistn = []', 'config-invalid', /network: unknown option "listn"; did you mean "listen"\?/],
-	['[prover]\nlog_level = "debug"', 'config-invalid', /"log_level"; it belongs above the first section/],
-	['[constructor]\n__proto__ = 1', 'config-invalid', /unknown option or section "constructor"/],
-	['[network]\ntoString = false', 'config-invalid', /network: unknown option "toString"/],
-	['[network.__proto__]\nlisten = []', 'config-invalid', /network: unknown option "__proto__"/],
-	['[chian]\n', 'config-invalid', /unknown option or section "chian"; did you mean "chain"\?/],
-	['[networks]\n', 'config-invalid', /unknown option or section "networks"; did you mean "network"\?/],
-	['[wallet]\n', 'config-invalid', /"wallet"; expected one of extends, log_level, epoch_ms, network, chain/],
-	[
-		'[prover]\nslots = [{ knd = "cpu" }]',
-		'config-invalid',
-		/prover\.slots\[0\]: unknown option "knd"; did you mean "kind"\?/,
-	],
-	['[winning]\nprotocol = "damocles"', 'config-invalid', /needs winning\.worker/],
-	['[prover]\n[winning]\nprotocol = "damocles"\nworker = "p"', 'config-invalid', /needs local paths in \[storage\]/],
-	['[prover]\nslots = 0', 'config-invalid', /prover\.slots: must be at least 1/],
-	['[prover]\nslots = "two"', 'config-invalid', /prover\.slots: expected a count from 0 to 64/],
+const bad: readonly (readonly [text: string, message: RegExp, code?: string])[] = [
+	['[network]\nlisten = []', /network\.listen: length must be at least 1/],
+	['[network]\nlisten = ["/ip4/nowhere"]', /network\.listen\[0\]: expected a multiaddr/],
+	['[network]\nbootstrap = ["/ip4/1.2.3.4/tcp/1/p2p/12D3KooW"]', /peer id is incomplete/],
+	['[network]\nlistn = []', /network: unknown option "listn"; did you mean "listen"\?/],
+	['[prover]\nlog_level = "debug"', /"log_level"; it belongs above the first section/],
+	['[constructor]\n__proto__ = 1', /unknown option or section "constructor"/],
+	['[network]\ntoString = false', /network: unknown option "toString"/],
+	['[network.__proto__]\nlisten = []', /network: unknown option "__proto__"/],
+	['[chian]\n', /unknown option or section "chian"; did you mean "chain"\?/],
+	['[networks]\n', /unknown option or section "networks"; did you mean "network"\?/],
+	['[wallet]\n', /"wallet"; expected one of extends, log_level, epoch_ms, network, chain/],
+	['[prover]\nslots = [{ knd = "cpu" }]', /prover\.slots\[0\]: unknown option "knd"; did you mean "kind"\?/],
+	['[winning]\nprotocol = "damocles"', /needs winning\.worker/],
+	['[prover]\n[winning]\nprotocol = "damocles"\nworker = "p"', /needs local paths in \[storage\]/],
+	['[prover]\nslots = 0', /prover\.slots: must be at least 1/],
+	['[prover]\nslots = "two"', /prover\.slots: expected a count from 0 to 64/],
 	[
 		'[prover]\nslots = [{ kind = "gpu", device = 0, lock_dir = "t" }, { kind = "gpu", device = 1, lock_dir = "t" }]',
-		'config-invalid',
 		/prover\.slots: two GPUs must not share a lock_dir/,
 	],
-	['[chain]\n', 'config-invalid', /chain\.url: is missing/],
-	['[prover]\nwebhook = "x"', 'config-invalid', /"webhook"; it belongs under \[alerts\]/],
-	['[chain]\nurl = "lotus"', 'config-invalid', /chain\.url: expected a URL/],
-	['[storage]\npaths = []', 'config-invalid', /storage\.paths: is required/],
-	['[submitter]\nminers = [{ miner = "f01000", wallet = "node" }]', 'config-invalid', /\[submitter\] needs \[chain\]/],
+	['[chain]\n', /chain\.url: is missing/],
+	['[prover]\nwebhook = "x"', /"webhook"; it belongs under \[alerts\]/],
+	['[chain]\nurl = "lotus"', /chain\.url: expected a URL/],
+	['[storage]\npaths = []', /storage\.paths: is required/],
+	['[submitter]\nminers = [{ miner = "f01000", wallet = "node" }]', /\[submitter\] needs \[chain\]/],
 	[
 		'[submitter]\nminers = [{ miner = "f1abc", wallet = "node" }]',
-		'config-invalid',
 		/submitter\.miners\[0\]\.miner: expected a miner address/,
 	],
-	['[submitter]\nmax_fee_fil = "1e3"\nminers = []', 'config-invalid', /max_fee_fil: expected an amount such as/],
-	['[submitter]\nmax_fee_fil = "0.0"\nminers = []', 'config-invalid', /max_fee_fil: must be greater than 0/],
-	['[control]\naddress = "0.0.0.0:4150"', 'config-invalid', /control\.address: expected a loopback address/],
-	['[control]\naddress = "127.0.0.1:70000"', 'config-invalid', /above 65535/],
-	['epoch_ms = 1.5', 'config-invalid', /epoch_ms: the smallest unit is 1 ms/],
-	['epoch_ms = 1', 'config-invalid', /epoch_ms/],
-	['log_level = "loud"', 'config-invalid', /log_level/],
-	['[network\n', 'config-syntax', /config\.toml:1:/],
-	['[chain]\nurl = http://x', 'config-syntax', /config\.toml:2:/],
+	['[submitter]\nmax_fee_fil = "1e3"\nminers = []', /max_fee_fil: expected an amount such as/],
+	['[submitter]\nmax_fee_fil = "0.0"\nminers = []', /max_fee_fil: must be greater than 0/],
+	['[control]\naddress = "0.0.0.0:4150"', /control\.address: expected a loopback address/],
+	['[control]\naddress = "127.0.0.1:70000"', /above 65535/],
+	['epoch_ms = 1.5', /epoch_ms: the smallest unit is 1 ms/],
+	['epoch_ms = 1', /epoch_ms/],
+	['log_level = "loud"', /log_level/],
+	['[network\n', /config\.toml:1:/, 'config-syntax'],
+	['[chain]\nurl = http://x', /config\.toml:2:/, 'config-syntax'],
 ];
 
-for (const [text, code, names] of bad) {
+for (const [text, message, code = 'config-invalid'] of bad) {
 	test(`refused with the place and the reason: ${text.replaceAll('\n', ' ')}`, () => {
-		assert.throws(
-			() => parse(text),
-			(error) => {
-				assert.ok(isPosterError(error, code), String(error));
-				assert.match(error.message, names);
-				assert.ok(error.advice);
-				return true;
-			},
-		);
+		assert.throws(() => parse(text), { code, message, advice: /./ });
 	});
 }
 
@@ -232,24 +218,16 @@ test('docs/config.md is up to date', async () => {
 
 test('every example config in bootstrap/ is valid', async () => {
 	const folder = join(repository, 'bootstrap');
-	const examples = (await readdir(folder)).filter((name) => name.endsWith('.toml'));
-	assert.deepEqual(examples.sort(), [
-		'all-in-one.toml',
-		'bootstrap.toml',
-		'chain-submitter.toml',
-		'prover.toml',
-		'storage.toml',
-	]);
-	const roles = await Promise.all(
-		examples.map(async (name) => configuredRoles(parseConfig(await readFile(join(folder, name), 'utf8'), name))),
-	);
-	assert.deepEqual(roles, [
-		['chain', 'storage', 'prover', 'submitter'],
-		[],
-		['chain', 'submitter'],
-		['prover'],
-		['storage'],
-	]);
+	const roles = {};
+	for (const name of readdirSync(folder).filter((name) => name.endsWith('.toml')))
+		roles[name] = configuredRoles(parseConfig(await readFile(join(folder, name), 'utf8'), name));
+	assert.deepEqual(roles, {
+		'all-in-one.toml': ['chain', 'storage', 'prover', 'submitter'],
+		'bootstrap.toml': [],
+		'chain-submitter.toml': ['chain', 'submitter'],
+		'prover.toml': ['prover'],
+		'storage.toml': ['storage'],
+	});
 });
 
 test('a missing required file is an error, but a missing storage path is not', async () => {
@@ -263,21 +241,14 @@ test('a missing required file is an error, but a missing storage path is not', a
 	});
 	await writeFile(file, '[storage]\npaths = ["/not/mounted"]');
 	await loadConfig(file);
-	await writeFile(file, '[chain]\nurl = "http://x"\ntoken_file = "none"');
-	await assert.rejects(
-		loadConfig(file),
-		(error) => isPosterError(error, 'config-path') && /token_file/.test(error.message),
-	);
-	await writeFile(file, '[chain]\nurl = "http://x"\n[submitter]\nminers = [{ miner = "f01", wallet = "none" }]');
-	await assert.rejects(
-		loadConfig(file),
-		(error) => isPosterError(error, 'config-path') && /wallet/.test(error.message),
-	);
-	await writeFile(file, '[prover]\nslots = [{ kind = "gpu" }, { lock_dir = "none" }]');
-	await assert.rejects(
-		loadConfig(file),
-		(error) => isPosterError(error, 'config-path') && /lock_dir/.test(error.message),
-	);
+	for (const [text, message] of [
+		['[chain]\nurl = "http://x"\ntoken_file = "none"', /token_file/],
+		['[chain]\nurl = "http://x"\n[submitter]\nminers = [{ miner = "f01", wallet = "none" }]', /wallet/],
+		['[prover]\nslots = [{ kind = "gpu" }, { lock_dir = "none" }]', /lock_dir/],
+	]) {
+		await writeFile(file, text);
+		await assert.rejects(loadConfig(file), { code: 'config-path', message });
+	}
 });
 
 test('a worker program must exist and must not be a relative path', async () => {

@@ -20,9 +20,6 @@ async function makeHome(): Promise<Home & { operatorKey: Ed25519Identity }> {
 	return { ...(await createHome(join(root, String(homes++)), keys)), operatorKey };
 }
 
-const rejects = (promise: Promise<unknown>, code: string, pattern = /./): Promise<void> =>
-	assert.rejects(promise, (error) => isPosterError(error, code) && pattern.test(error.message));
-
 test('a home round-trips, and only its owner can read the secrets', async () => {
 	const made = await makeHome();
 	const read = await openHome(made.paths.root);
@@ -53,15 +50,12 @@ test('a lone operator key is not overwritten', async () => {
 	const { paths, operatorKey } = home;
 	await rm(paths.identityKey);
 	const keys = { identity: Ed25519Identity.generate(), meshKey, operator: { key: Ed25519Identity.generate() } };
-	await rejects(createHome(paths.root, keys), 'home-exists');
+	await assert.rejects(createHome(paths.root, keys), { code: 'home-exists' });
 	assert.equal((await readSigningKey(home, {})).id, operatorKey.id);
 });
 
 test('opening an uninitialized directory suggests init', async () => {
-	await assert.rejects(
-		openHome(join(root, 'nowhere')),
-		(error) => isPosterError(error, 'home-missing') && /init/.test(error.advice ?? ''),
-	);
+	await assert.rejects(openHome(join(root, 'nowhere')), { code: 'home-missing', advice: /init/ });
 });
 
 test('any secret that others can read is refused', async () => {
@@ -70,7 +64,7 @@ test('any secret that others can read is refused', async () => {
 		const { paths } = home;
 		await chmod(paths[file], 0o640);
 		const opened = file === 'operatorKey' ? readSigningKey(home, {}) : openHome(paths.root);
-		await rejects(opened, 'key-mode', /640/);
+		await assert.rejects(opened, { code: 'key-mode', message: /640/ });
 	}
 });
 
@@ -78,12 +72,12 @@ test('a missing or broken key file is named', async () => {
 	for (const file of ['meshKey', 'operatorId'] as const) {
 		const { paths } = await makeHome();
 		await unlink(paths[file]);
-		await rejects(openHome(paths.root), 'key-missing', new RegExp(paths[file]));
+		await assert.rejects(openHome(paths.root), { code: 'key-missing', message: new RegExp(paths[file]) });
 	}
 	for (const file of ['meshKey', 'operatorId', 'identityKey'] as const) {
 		const { paths } = await makeHome();
 		await writeFile(paths[file], 'garbage');
-		await rejects(openHome(paths.root), 'key-bad', new RegExp(paths[file]));
+		await assert.rejects(openHome(paths.root), { code: 'key-bad', message: new RegExp(paths[file]) });
 	}
 	for (const [file, advice] of [
 		['identityKey', /backup.*join again/s],
@@ -94,11 +88,11 @@ test('a missing or broken key file is named', async () => {
 		const { paths } = home;
 		await writeFile(paths[file], 'garbage');
 		const read = file === 'operatorKey' ? readSigningKey(home, {}) : openHome(paths.root);
-		await assert.rejects(read, (error) => isPosterError(error, 'key-bad') && advice.test(error.advice ?? ''), file);
+		await assert.rejects(read, { code: 'key-bad', advice }, file);
 	}
 	const { paths } = await makeHome();
 	await writeFile(paths.identityKey, 'x'.repeat(1 << 20));
-	await rejects(openHome(paths.root), 'file-too-long');
+	await assert.rejects(openHome(paths.root), { code: 'file-too-long' });
 });
 
 test('no error shows what is in a key file', async () => {

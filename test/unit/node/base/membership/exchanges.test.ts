@@ -25,9 +25,8 @@ const digest: Digest = {
 };
 const emptyPull: Pull = { roster: true, records: [], holdings: null, challenges: [], extensions: [] };
 
-async function connected(...names: readonly string[]): Promise<MemoryNode[]> {
-	const network = new MemoryNetwork();
-	const nodes = names.map(() => network.node(Ed25519Identity.generate().id));
+async function connected(length = 2, network = new MemoryNetwork()): Promise<MemoryNode[]> {
+	const nodes = Array.from({ length }, () => network.node(Ed25519Identity.generate().id));
 	for (const node of nodes) {
 		node.mesh.setMembers(nodes.filter(({ id }) => id !== node.id).map(({ id }) => ({ id, addresses: [] })));
 		await node.mesh.start({ gossip: () => 'accept', connected: () => undefined, disconnected: () => undefined });
@@ -70,7 +69,7 @@ function record(from: NodeId): Envelope {
 }
 
 test("a sync request returns the digest of the peer's core", async () => {
-	const [a, b] = (await connected('a', 'b')) as [MemoryNode, MemoryNode];
+	const [a, b] = await connected();
 	const asking = exchange(a);
 	exchange(b, (event, sync) => {
 		if (event.type === 'sync-asked') {
@@ -84,7 +83,7 @@ test("a sync request returns the digest of the peer's core", async () => {
 });
 
 test('a pull delivers statements, their ages and the roster before it reports completion', async () => {
-	const [a, b] = (await connected('a', 'b')) as [MemoryNode, MemoryNode];
+	const [a, b] = await connected();
 	const asking = exchange(a);
 	const relayed = Uint8Array.of(9, 9);
 	const serving = exchange(b, (event, sync) => {
@@ -121,7 +120,7 @@ test('a pull delivers statements, their ages and the roster before it reports co
 });
 
 test('a malformed response or an offline peer fails the exchange', async () => {
-	const [a, b] = (await connected('a', 'b')) as [MemoryNode, MemoryNode];
+	const [a, b] = await connected();
 	const asking = exchange(a);
 	b.streams.onCall(SYNC_PROTOCOL, 1024, async () => Uint8Array.of(0xff));
 	b.streams.onCall(PULL_PROTOCOL, 1024, async () => Uint8Array.of(0xff));
@@ -137,7 +136,7 @@ test('a malformed response or an offline peer fails the exchange', async () => {
 });
 
 test('a malformed request never reaches the core', async () => {
-	const [a, b] = (await connected('a', 'b')) as [MemoryNode, MemoryNode];
+	const [a, b] = await connected();
 	const serving = exchange(b);
 	for (const protocol of [SYNC_PROTOCOL, PULL_PROTOCOL]) {
 		const options = { timeoutMs: 60_000, maxResponseBytes: 100 };
@@ -148,18 +147,8 @@ test('a malformed request never reaches the core', async () => {
 
 test('a probe succeeds if any member reaches the peer, and fails otherwise', async () => {
 	const network = new MemoryNetwork();
-	const nodes = ['a', 'b', 'c'].map(() => network.node(Ed25519Identity.generate().id)) as [
-		MemoryNode,
-		MemoryNode,
-		MemoryNode,
-	];
-	const [a, b, c] = nodes;
-	for (const node of nodes) {
-		node.mesh.setMembers(nodes.filter(({ id }) => id !== node.id).map(({ id }) => ({ id, addresses: [] })));
-		await node.mesh.start({ gossip: () => 'accept', connected: () => undefined, disconnected: () => undefined });
-		new Prober({ ...node, clock: systemClock }, () => undefined).serve();
-	}
-	await until('all are connected', () => nodes.every(({ peers }) => peers.size === 2));
+	const [a, b, c] = await connected(3, network);
+	for (const node of [a, b, c]) new Prober({ ...node, clock: systemClock }, () => undefined).serve();
 	const events: Event[] = [];
 	const prober = new Prober({ ...a, clock: systemClock }, (event) => events.push(event));
 	network.silence(a.id, c.id);
@@ -174,7 +163,7 @@ test('a probe succeeds if any member reaches the peer, and fails otherwise', asy
 });
 
 test('step times are fetched from a peer, and a silent peer yields none', async () => {
-	const [a, b] = (await connected('a', 'b')) as [MemoryNode, MemoryNode];
+	const [a, b] = await connected();
 	const work = workIdOf('ab'.repeat(32));
 	const times = new StepTimes();
 	times.set(work, 'find', 12.4);

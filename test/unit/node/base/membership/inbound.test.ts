@@ -5,7 +5,6 @@ import type { EventOf } from '../../../../../src/core/api.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { actorId, epoch, monoMs, workIdOf } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
-import type { Roster } from '../../../../../src/domain/roster.ts';
 import { Ed25519Identity } from '../../../../../src/io/identity/ed25519.ts';
 import { RELAYED_MESSAGES } from '../../../../../src/io/libp2p/gossip/gossip.ts';
 import {
@@ -22,18 +21,7 @@ const author = Ed25519Identity.generate();
 const stranger = Ed25519Identity.generate();
 const NETWORK = 'testing';
 
-function rosterOf(...members: readonly Ed25519Identity[]): Roster {
-	const peers = members.map(({ id }, index) => ({
-		id,
-		name: `n${index}`,
-		site: 'main',
-		weight: 1,
-		slots: 1,
-		roles: [],
-		miners: [],
-	}));
-	return { network: NETWORK, version: 1, miners: [], peers };
-}
+const rosterOf = (...members: readonly Ed25519Identity[]) => ({ peers: members.map(({ id }) => ({ id })) });
 
 function statement(by: Ed25519Identity, change: Partial<Envelope> = {}): Uint8Array {
 	const envelope = {
@@ -96,19 +84,7 @@ test('a changed byte anywhere never passes', () => {
 
 test('a statement signed by a different member is rejected', () => {
 	const { take } = setup(rosterOf(author, stranger));
-	const forged = sealEnvelope(
-		{
-			network: NETWORK,
-			from: author.id,
-			incarnation: 1,
-			sequence: 1,
-			epoch: epoch(1),
-			kind: 'hold',
-			body: { miner: actorId(1000), sectors: Bitfield.of([1]) },
-		},
-		(bytes) => stranger.sign(bytes),
-	);
-	assert.equal(take(forged), 'reject');
+	assert.equal(take(statement(stranger, { from: author.id })), 'reject');
 });
 
 test('a statement of a non-member is ignored until the roster adds it', () => {
@@ -128,8 +104,6 @@ test('a statement of another network is rejected', () => {
 const { burst } = AUTHOR_STATEMENTS;
 /** Some thousand real signatures would take seconds. */
 const believing = { id: author.id, sign: () => new Uint8Array(64), verify: () => true };
-const none = new Uint8Array(0);
-const doubting = { ...believing, verify: () => false };
 const quota = () => setup(rosterOf(author, stranger), undefined, believing);
 
 test('an author over its quota is reported as flooding, and others are unaffected', () => {
@@ -194,14 +168,11 @@ test('a statement with large bitfields costs more quota', () => {
 });
 
 test('forged statements are not charged to their claimed author', () => {
-	let identity: Identity = doubting;
-	const { take } = setup(rosterOf(author), undefined, {
-		...believing,
-		verify: () => identity.verify(author.id, none, none),
-	});
+	let isValid = false;
+	const { take } = setup(rosterOf(author), undefined, { ...believing, verify: () => isValid });
 	const raw = statement(author);
 	for (let i = 0; i <= burst; i++) assert.equal(take(raw), 'reject');
-	identity = believing;
+	isValid = true;
 	assert.equal(take(raw), 'accept');
 });
 

@@ -44,8 +44,7 @@ const first: Roster = {
 	miners: [{ miner: actorId(1000), sender }],
 	peers: [peerOf('a')],
 };
-const throwsCode = (run: () => unknown, code: string): void =>
-	assert.throws(run, (error) => isPosterError(error, code));
+const throwsCode = (run: () => unknown, code: string): void => assert.throws(run, { code });
 
 test('each change increments the version and keeps the canonical order', () => {
 	let roster = first;
@@ -175,22 +174,20 @@ test('of any two rosters, exactly one supersedes the other', () => {
 
 test('the error for a non-member gives its id and the command to add it', () => {
 	const stranger = Ed25519Identity.generate().id;
-	assert.throws(
-		() => ownEntry(first, stranger),
-		(error) => isPosterError(error, 'not-in-roster') && (error.advice ?? '').includes(`roster add --id ${stranger}`),
-	);
+	const advice = new RegExp(`roster add --id ${stranger}`);
+	assert.throws(() => ownEntry(first, stranger), { code: 'not-in-roster', advice });
 	const [a] = first.peers as [RosterPeer];
 	assert.equal(ownEntry(first, a.id), a);
 });
 
+function newHome(name: string) {
+	const keys = { identity: Ed25519Identity.generate(), meshKey: Buffer.alloc(32, 1), operator: { key: operator } };
+	return createHome(join(root, name), keys);
+}
+
 test('an invitation carries all that a new machine needs, and only its owner may read it', async () => {
-	const identity = Ed25519Identity.generate();
-	const home = await createHome(join(root, 'home'), {
-		identity,
-		meshKey: Buffer.alloc(32, 1),
-		operator: { key: operator },
-	});
-	await assert.rejects(loadRoster(home), (error) => isPosterError(error, 'roster-missing'));
+	const home = await newHome('home');
+	await assert.rejects(loadRoster(home), { code: 'roster-missing' });
 	await saveRoster(home, signRoster(first, operator));
 	const signed = await loadRoster(home);
 	const file = join(root, 'invite.json');
@@ -204,22 +201,16 @@ test('an invitation carries all that a new machine needs, and only its owner may
 	await writeFileAtomic(file, await inviteText(home, signed, many), 0o600);
 	assert.deepEqual((await readInvite(file)).addresses, many.slice(0, -1));
 	await writeFile(file, '{}');
-	await assert.rejects(readInvite(file), (error) => isPosterError(error, 'invite-bad'));
+	await assert.rejects(readInvite(file), { code: 'invite-bad' });
 	await writeFile(join(root, 'open.json'), '{}');
 	await chmod(join(root, 'open.json'), 0o644);
-	await assert.rejects(readInvite(join(root, 'open.json')), (error) => isPosterError(error, 'key-mode'));
-	await assert.rejects(readInvite(join(root, 'none.json')), (error) => isPosterError(error, 'invite-missing'));
+	await assert.rejects(readInvite(join(root, 'open.json')), { code: 'key-mode' });
+	await assert.rejects(readInvite(join(root, 'none.json')), { code: 'invite-missing' });
 });
 
 test('the error for an invalid roster names the file and how to restore it', async () => {
-	const keys = { identity: Ed25519Identity.generate(), meshKey: Buffer.alloc(32, 1), operator: { key: operator } };
-	const home = await createHome(join(root, 'bad-roster'), keys);
+	const home = await newHome('bad-roster');
 	await writeFile(home.paths.roster, 'garbage');
-	await assert.rejects(
-		loadRoster(home),
-		(error) =>
-			isPosterError(error, 'roster-bad') &&
-			error.message.includes(home.paths.roster) &&
-			/backup|invitation/.test(error.advice ?? ''),
-	);
+	const message = new RegExp(RegExp.escape(home.paths.roster));
+	await assert.rejects(loadRoster(home), { code: 'roster-bad', message, advice: /backup|invitation/ });
 });

@@ -63,6 +63,12 @@ function mesh() {
 	return { clock, keys, published, sync, rosters, start };
 }
 
+async function poll(clock) {
+	await setImmediate();
+	await clock.advance(limits.operationsPollMs);
+	await setImmediate();
+}
+
 test("a command without the operator's signature changes nothing", async () => {
 	const { keys, published, start } = mesh();
 	const { commands, applied } = await start('a');
@@ -89,9 +95,7 @@ test('a setting outlives its statement and a restart', async () => {
 	a.tasks[Symbol.dispose]();
 	published.length = 0;
 	assert.deepEqual((await start('a', a.store)).applied, ['shadow']);
-	await setImmediate();
-	clock.advance(limits.operationsPollMs);
-	await setImmediate();
+	await poll(clock);
 	assert.deepEqual((await start('b')).applied, ['shadow']);
 });
 
@@ -112,12 +116,6 @@ test('a command applies once, also after a restart, and the next one applies alt
 	await restarted.commands.submit(reset('third', restarted.commands.nextVersion()));
 	assert.deepEqual([a.applied, restarted.applied, published], [['first', 'second', 'third'], ['third'], []]);
 });
-
-async function poll(clock) {
-	await setImmediate();
-	await clock.advance(limits.operationsPollMs);
-	await setImmediate();
-}
 
 test('a new node knows the settings only after a sync, and has applied them by then', async () => {
 	const { clock, published, sync, start } = mesh();

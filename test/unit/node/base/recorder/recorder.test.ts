@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readdir, stat, truncate, utimes, writeFile } from 'node:fs/promises';
+import { readdir, stat, truncate, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { PosterError } from '../../../../../src/domain/errors.ts';
@@ -23,10 +23,16 @@ const root = temporaryFolder('poster-recorder-');
 let folders = 0;
 const folder = (): string => join(root, String(folders++));
 
-test('a replay reproduces every effect and describes the decisions', async () => {
+/** A core that has recorded the start of a run into a new folder. */
+async function begun() {
 	const path = folder();
 	const core = new RecordedCore(path);
 	await core.live(core.mesh.beginning());
+	return { path, core };
+}
+
+test('a replay reproduces every effect and describes the decisions', async () => {
+	const { path, core } = await begun();
 	await core.live(core.mesh.life(60));
 	await core.recorder.close();
 	const steps = await replayed(path);
@@ -43,9 +49,7 @@ test('a replay reproduces every effect and describes the decisions', async () =>
 });
 
 test('each segment starts with a snapshot and can be replayed alone', async () => {
-	const path = folder();
-	const core = new RecordedCore(path);
-	await core.live(core.mesh.beginning());
+	const { path, core } = await begun();
 	const end = core.now + 2.5 * RECORDER_SEGMENT_MS;
 	while (core.now < end) await core.live([{ event: { type: 'tick' }, now: core.now + 2_000 }]);
 	await core.recorder.close();
@@ -63,9 +67,7 @@ test('each segment starts with a snapshot and can be replayed alone', async () =
 });
 
 test('a truncated tail is reported, and the steps before it are replayed', async () => {
-	const path = folder();
-	const core = new RecordedCore(path);
-	await core.live(core.mesh.beginning());
+	const { path, core } = await begun();
 	await until('the beginning is on disk', async () => (await sizes(path)) > 0 && core.recorder.rest() === undefined);
 	await core.live(core.mesh.life(30));
 	await core.recorder.close();
@@ -85,9 +87,7 @@ test('a truncated tail is reported, and the steps before it are replayed', async
 });
 
 test('the event on which the core failed is the last one recorded', async () => {
-	const path = folder();
-	const core = new RecordedCore(path);
-	await core.live(core.mesh.beginning());
+	const { path, core } = await begun();
 	const fails = () => {
 		throw new Error('a bug');
 	};
@@ -111,7 +111,6 @@ test('an hour and 64 MiB are kept, and time without recording does not count', a
 		const name = (await readdir(path)).sort().at(-1) as string;
 		await utimes(join(path, name), at / 1_000, at / 1_000 + minutes * 60);
 	};
-	await writeFile(join(path, 'notes.txt'), '').catch(() => undefined);
 	for (let i = 0; i < 9; i++) await begin(i * 10, 1_000, 10);
 	await files.prune();
 	assert.equal((await readdir(path)).length, 6, 'an hour');
@@ -207,8 +206,7 @@ test('a hung disk does not grow memory or block steps or shutdown', async (t) =>
 });
 
 test('unserializable data ends the recording but not the step', async () => {
-	const core = new RecordedCore(folder());
-	await core.live(core.mesh.beginning());
+	const { core } = await begun();
 	const strange = { type: 'measured', proofType: 10, sectors: 1, ms: 0.5 } as const;
 	await core.live([{ event: strange, now: core.now }], () => ({ persist: [], after: [] }));
 	assert.equal(core.metrics.total('poster_recorder_failed_total', { code: 'internal' }), 1);

@@ -16,45 +16,30 @@ import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 const root = temporaryFolder('poster-replay-');
 let folders = 0;
 const folder = (): string => join(root, String(folders++));
-const OTHER_CORE = 'ab'.repeat(32);
+const OTHER = { ...subject, core: 'ab'.repeat(32) };
 
-async function recorded(core: RecordedCore, path: string): Promise<string> {
-	await core.recorder.close();
-	const [name] = await readdir(path);
-	return join(path, name as string);
-}
-
-/** A short recording from the start of a run. */
-async function begun(): Promise<{ readonly file: string; readonly bytes: Buffer }> {
+/** A short recording from the start of a run. `change` alters the core, and may return a step in place of its own. */
+async function begun(who = subject, change = (_core: RecordedCore) => undefined) {
 	const path = folder();
-	const core = new RecordedCore(path);
-	await core.live(core.mesh.beginning());
-	const file = await recorded(core, path);
-	return { file, bytes: await readFile(file) };
+	const core = new RecordedCore(path, { who });
+	await core.live(core.mesh.beginning(), change(core));
+	await core.recorder.close();
+	const file = join(path, (await readdir(path))[0]);
+	return { path, file, bytes: await readFile(file) };
 }
 
 test('a recording of another core is rejected with both versions unless comparison is requested', async () => {
-	const path = folder();
-	const core = new RecordedCore(path, { who: { ...subject, core: OTHER_CORE } });
-	await core.live(core.mesh.beginning());
-	await recorded(core, path);
-	await assert.rejects(replayed(path), (error) => {
-		assert.ok(isPosterError(error, 'recording-core'));
-		assert.match(error.message, new RegExp(`${OTHER_CORE}.*${coreVersion()}`));
-		assert.match(error.advice ?? '', /--compare/);
-		return true;
-	});
+	const { path } = await begun(OTHER);
+	const message = new RegExp(`${OTHER.core}.*${coreVersion()}`);
+	await assert.rejects(replayed(path), { code: 'recording-core', message, advice: /--compare/ });
 	const steps = await replayed(path, true);
 	assert.equal(steps.at(-1)?.difference, null, 'it decides alike all the same');
 });
 
 test('comparison is refused if the other core laid out its state differently', async () => {
-	const path = folder();
-	const core = new RecordedCore(path, { who: { ...subject, core: OTHER_CORE } });
 	// The snapshot omits a field that is not enumerable.
-	Object.defineProperty(core.state, 'partitions', { enumerable: false });
-	await core.live(core.mesh.beginning());
-	await recorded(core, path);
+	const hideField = ({ state }) => void Object.defineProperty(state, 'partitions', { enumerable: false });
+	const { path } = await begun(OTHER, hideField);
 	await assert.rejects(replayed(path, true), { code: 'recording-core', message: /cannot read the state/ });
 });
 
@@ -74,10 +59,7 @@ function otherwise(core: RecordedCore): (event: Event, now: number) => Step {
 }
 
 test('a replay names the first differing effect and both versions of the first differing decision', async () => {
-	const path = folder();
-	const core = new RecordedCore(path, { who: { ...subject, core: OTHER_CORE } });
-	await core.live(core.mesh.beginning(), otherwise(core));
-	await recorded(core, path);
+	const { path } = await begun(OTHER, otherwise);
 	const last = (await replayed(path, true)).at(-1);
 	assert.ok(last?.difference);
 	const { since, sinceEvent, recorded: then } = last.difference;
@@ -110,7 +92,7 @@ test('a file that is not a recording is rejected', async () => {
 	];
 	for (const [content, code] of bad) {
 		await writeFile(path, content);
-		await assert.rejects(replayed(path), (error) => isPosterError(error, code), `${code}: ${content.length} bytes`);
+		await assert.rejects(replayed(path), { code }, `${code}: ${content.length} bytes`);
 	}
 	await assert.rejects(replayed(join(root, 'nowhere')), { code: 'recording-missing' });
 	await assert.rejects(replayed('/dev/null/x'), { code: 'file-io' });

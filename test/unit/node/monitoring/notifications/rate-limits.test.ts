@@ -53,12 +53,9 @@ test('80 misses of 40 miners are one message, and a disk that is lost meanwhile 
 test('a backlog is sent within the rate limit, and a new page overtakes the warnings in it', async () => {
 	const { fixture, accepted } = await dingTalk();
 	fixture.clock.advance(10 * (MINERS.length + 1) * MINUTE);
-	const warnings = [];
-	for (const miner of MINERS) {
-		warnings.push(
-			alarm('low-balance', miner, { miner, reason: 'It is low.', ageMs: 10 * (warnings.length + 1) * MINUTE }),
-		);
-	}
+	const warnings = MINERS.map((miner, index) =>
+		alarm('low-balance', miner, { miner, reason: 'It is low.', ageMs: 10 * (index + 1) * MINUTE }),
+	);
 	fixture.alarms = { a: warnings };
 	while (accepted.length === 0) await fixture.run(1);
 	fixture.alarms = { a: [...warnings, atRisk(300)], disks: [lostDisk()] };

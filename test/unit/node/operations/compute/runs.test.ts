@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { challengeKey } from '../../../../../src/codec/mesh/work-id.ts';
-import { isPosterError, PosterError } from '../../../../../src/domain/errors.ts';
+import { PosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, deadlineIndex, epoch, hex32, monoMs, partitionIndex } from '../../../../../src/domain/ids.ts';
 import { type Challenge, challengeKeyOf } from '../../../../../src/domain/work.ts';
 import { StepTimes } from '../../../../../src/node/base/runtime/step-times.ts';
@@ -47,18 +47,15 @@ function runsWith(miners, { view: shown = () => view([]), members = [], announce
 test("an unknown miner is refused with the roster's miners, even without a full node", async () => {
 	for (const submit of [false, true]) {
 		const asked = { miner: actorId(9999), deadline: deadlineIndex(1), submit };
-		await assert.rejects(runsOf(1000, 1001).start(asked), (error) => {
-			assert.ok(isPosterError(error, 'compute-unknown-miner'), String(error));
-			assert.match(error.message, /f09999/);
-			return /f01000, f01001/.test(error.advice ?? '');
-		});
+		const refusal = { code: 'compute-unknown-miner', message: /f09999/, advice: /f01000, f01001/ };
+		await assert.rejects(runsOf(1000, 1001).start(asked), refusal);
 	}
 });
 
 test('the miner may be omitted only if the roster has exactly one', async () => {
 	const asked = { deadline: deadlineIndex(1), submit: false };
 	await assert.rejects(runsOf(1000).start(asked), { code: 'chain-no-node' });
-	await assert.rejects(runsOf(1000, 1001).start(asked), (error) => isPosterError(error, 'compute-which-miner'));
+	await assert.rejects(runsOf(1000, 1001).start(asked), { code: 'compute-which-miner' });
 });
 
 const asked = { deadline: deadlineIndex(1), submit: false };
@@ -109,7 +106,8 @@ test('a cancelled run stays cancelled', async () => {
 });
 
 test('finished runs are evicted to make room for new ones', async () => {
-	const { runs } = announcing({ nonce: nonces() });
+	let nonce = 0;
+	const { runs } = announcing({ nonce: () => ++nonce });
 	for (let started = 0; started <= COMPUTE_RUNS; started++) {
 		const id = await runs.start(asked);
 		await until('it ended', () => runs.state(id)?.state === 'failed');
@@ -169,16 +167,12 @@ test('submit follows the due deadline, not that of the previous proving period',
 	assert.deepEqual([runs.state(id)?.state, runs.state(id)?.partitions[0]?.phase], ['running', 'open']);
 	runs.stop();
 	const over = runsWith([1000], { announce, view: viewOf(view([yesterday])) });
-	await assert.rejects(over.start({ deadline: yesterday.deadline, submit: true }), (error) =>
-		isPosterError(error, 'compute-not-due'),
-	);
+	await assert.rejects(over.start({ deadline: yesterday.deadline, submit: true }), { code: 'compute-not-due' });
 });
 
 test('submit is refused on a node without a full node', async () => {
 	const runs = runsWith([1000], { view: viewOf(view([item({ epochsLeft: 40 })])) });
-	await assert.rejects(runs.start({ deadline: item({}).deadline, submit: true }), (error) =>
-		isPosterError(error, 'compute-no-chain'),
-	);
+	await assert.rejects(runs.start({ deadline: item({}).deadline, submit: true }), { code: 'compute-no-chain' });
 });
 
 test('only the member that requested a dry run can cancel it', async () => {
@@ -200,8 +194,3 @@ test('only the member that requested a dry run can cancel it', async () => {
 		{ type: 'dry-run-cancel', key: challengeKey('devnet', challenge) },
 	]);
 });
-
-function nonces(): () => number {
-	let last = 0;
-	return () => ++last;
-}

@@ -2,10 +2,9 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir, readFile, stat } from 'node:fs/promises';
-import { request } from 'node:http';
+import { get } from 'node:http';
 import { dirname, join } from 'node:path';
-import { test } from 'node:test';
-import { isPosterError } from '../../../../../src/domain/errors.ts';
+import { type TestContext, test } from 'node:test';
 import { actorId, deadlineIndex, nodeId } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { Ed25519Identity } from '../../../../../src/io/identity/ed25519.ts';
@@ -16,6 +15,7 @@ import { signRoster } from '../../../../../src/node/base/membership/roster-file.
 import type { ClaimsReport, StatusReport } from '../../../../../src/node/operations/control/api.ts';
 import { CLAIMS_SHOWN_EPOCHS } from '../../../../../src/node/operations/control/views.ts';
 import { FakeControlSource, serveFakeControl } from '../../../../support/fakes/control-source.ts';
+import { memoryLog } from '../../../../support/memory-log.ts';
 import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
 import { holder, item, result, self, submission, view } from '../../../../support/views.ts';
@@ -26,39 +26,16 @@ let files = 0;
 const operator = Ed25519Identity.generate();
 const peer = { id: operator.id, name: 'a', site: 's', weight: 1, slots: 1, roles: ['prover'] as const, miners: [] };
 const roster = signRoster({ network: 'testing', version: 2, miners: [], peers: [peer] }, operator);
-const errors: object[] = [];
-const silent = {
-	debug: () => undefined,
-	info: () => undefined,
-	warn: () => undefined,
-	child: () => silent,
-	error: (facts: object) => void errors.push(facts),
-};
 
-interface CallInit {
-	readonly method?: string;
-	readonly body?: BodyInit;
-	readonly headers?: Record<string, string>;
-	readonly signal?: AbortSignal;
-	/** Needed for a body that is a stream. */
-	readonly duplex?: 'half';
-}
-
-interface Running {
-	readonly source: FakeControlSource;
-	readonly url: string;
-	readonly file: string;
-	readonly call: (path: string, init?: CallInit) => Promise<Response>;
-}
-
-async function running(t: { after(run: () => Promise<void>): void }, source = fresh()): Promise<Running> {
+async function running(t: TestContext, source = fresh()) {
 	const file = join(root, `control-${files++}.json`);
-	const server = await serveFakeControl(source, file, { log: silent });
-	t.after(() => server.close());
+	const log = memoryLog();
+	const { url, close } = await serveFakeControl(source, file, { log });
+	t.after(close);
 	const { token } = JSON.parse(await readFile(file, 'utf8'));
-	const call = (path: string, init: CallInit = {}): Promise<Response> =>
-		fetch(`${server.url}${path}`, { ...init, headers: { authorization: `Bearer ${token}`, ...init.headers } });
-	return { source, url: server.url, file, call };
+	const call = (path: string, init: RequestInit = {}): Promise<Response> =>
+		fetch(`${url}${path}`, { ...init, headers: { authorization: `Bearer ${token}` } });
+	return { source, url, file, log, call, close };
 }
 
 function fresh(): FakeControlSource {
@@ -129,29 +106,22 @@ test('only /metrics and /healthz work without the token', async (t) => {
 test('a foreign Host header is refused even with the token, which prevents DNS rebinding', async (t) => {
 	const { url } = await running(t);
 	for (const path of ['/metrics', '/claims']) {
-		const status = await new Promise((resolve, reject) => {
-			request(`${url}${path}`, { headers: { host: 'evil.example' } }, (response) =>
-				resolve(response.resume().statusCode),
-			)
-				.on('error', reject)
-				.end();
-		});
-		assert.equal(status, 403);
+		const [response] = await once(get(`${url}${path}`, { headers: { host: 'evil.example' } }), 'response');
+		assert.equal(response.resume().statusCode, 403);
 	}
 });
 
-test('control.json is private and is removed on close', async () => {
-	const file = join(root, 'own.json');
-	const server = await serveFakeControl(fresh(), file, { log: silent });
+test('control.json is private and is removed on close', async (t) => {
+	const { url, file, close } = await running(t);
 	assert.equal((await stat(file)).mode & 0o777, 0o600);
 	const content = JSON.parse(await readFile(file, 'utf8'));
-	assert.equal(content.url, server.url);
+	assert.equal(content.url, url);
 	assert.equal(content.pid, process.pid);
 	assert.ok(content.token.length >= 64);
-	await server.close();
-	await server.close();
+	await close();
+	await close();
 	await assert.rejects(stat(file), { code: 'ENOENT' });
-	await assert.rejects(fetch(server.url));
+	await assert.rejects(fetch(url));
 });
 
 test('a body without a length is read', async (t) => {
@@ -163,12 +133,10 @@ test('a body without a length is read', async (t) => {
 test('a port in use is reported', async (t) => {
 	const { url } = await running(t);
 	const address = url.slice('http://'.length);
-	const options = { address, file: join(root, 'never.json') };
-	await assert.rejects(
-		serveFakeControl(fresh(), options.file, options),
-		(error) => isPosterError(error, 'port-in-use') && error.message.includes(address),
-	);
-	await assert.rejects(stat(options.file), { code: 'ENOENT' });
+	const file = join(root, 'never.json');
+	const message = new RegExp(RegExp.escape(address));
+	await assert.rejects(serveFakeControl(fresh(), file, { address }), { code: 'port-in-use', message });
+	await assert.rejects(stat(file), { code: 'ENOENT' });
 });
 
 test('bans are listed by name, and lifted by name or peer id, each once', async (t) => {
@@ -279,24 +247,21 @@ test('an oversized body is refused', async (t) => {
 });
 
 test('an internal error goes to the log and not to the client', async (t) => {
-	const source = fresh();
+	const { call, source, log } = await running(t);
 	source.peers = () => {
 		throw new TypeError('inner secret');
 	};
-	const { call } = await running(t, source);
 	const response = await call('/debug/mesh');
 	assert.equal(response.status, 500);
 	assert.ok(!(await response.text()).includes('inner secret'));
-	assert.equal(errors.length, 1);
+	assert.equal(log.entries.filter(({ level }) => level === 'error').length, 1);
 });
 
 test('events arrive in order, and a client that leaves is unsubscribed', async (t) => {
 	const { call, source } = await running(t);
 	const leaving = new AbortController();
 	const response = await call('/events', { signal: leaving.signal });
-	const reader = (response.body as ReadableStream<Uint8Array<ArrayBuffer>>)
-		.pipeThrough(new TextDecoderStream())
-		.getReader();
+	const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
 	await until('the reader is there', () => source.listeners === 1);
 	for (let i = 0; i < 3; i++) source.emit('decision', { i });
 	let text = '';
@@ -339,14 +304,10 @@ test('event streams are limited, and closing one frees its slot', async (t) => {
 });
 
 test('closing the server ends its event streams', async (t) => {
-	const source = fresh();
-	const file = join(root, 'ending.json');
-	const server = await serveFakeControl(source, file, { log: silent });
-	t.after(() => server.close());
-	const { token } = JSON.parse(await readFile(file, 'utf8'));
-	const response = await fetch(`${server.url}/events`, { headers: { authorization: `Bearer ${token}` } });
+	const { call, source, close } = await running(t);
+	const response = await call('/events');
 	await until('the reader is there', () => source.listeners === 1);
-	await server.close();
+	await close();
 	assert.equal(source.listeners, 0);
 	await response.text().catch(() => undefined);
 });

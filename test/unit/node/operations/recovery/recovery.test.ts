@@ -6,13 +6,13 @@ import { encodeDeclarations } from '../../../../../src/codec/chain/miner-params.
 import { CoreReader } from '../../../../../src/core/reader.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
-import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';
 import { AutomaticRecovery } from '../../../../../src/node/operations/recovery/automatic.ts';
 import { FeeDebtWatch } from '../../../../../src/node/operations/recovery/fee-debt.ts';
 import { forwardRecover } from '../../../../../src/node/operations/recovery/forward.ts';
 import { FundsWatch } from '../../../../../src/node/operations/recovery/funds-watch.ts';
 import { ManualRecovery } from '../../../../../src/node/operations/recovery/manual.ts';
 import { nextBatch, RECOVERY_BYTES } from '../../../../../src/node/proving/chain/recovery-batch.ts';
+import { recordedAlarms } from '../../../../support/alarms.ts';
 import { CoreBench, MINER } from '../../../../support/core.ts';
 import { GAS_TABLE } from '../../../../support/gas-table.ts';
 import { silentLog as log } from '../../../../support/silent-log.ts';
@@ -144,19 +144,15 @@ test('recover moves on from a submitter that does not answer', async () => {
 	const queries = {
 		ask: async (id) => (id === 'new' ? 'report' : Promise.reject(new PosterError('stream-reset', 'reset'))),
 	};
-	const ask = (...ids) =>
-		forwardRecover(
-			queries,
-			ids.map((id) => ({ id, name: id })),
-			{ miner: MINER },
-		);
+	const member = (id) => ({ id, name: id });
+	const ask = (...ids) => forwardRecover(queries, ids.map(member), { miner: MINER });
 	assert.equal(await ask('old', 'new'), 'report');
 	await assert.rejects(ask('old'), { code: 'recover-no-submitter', message: /old: reset/ });
 });
 
 test('fee debt and a balance of under seven days raise alarms until they are fixed', async () => {
 	const { world, ports } = setup({});
-	const alarms = new NodeAlarms({ alarm: () => undefined, alarmCleared: () => undefined });
+	const { alarms } = recordedAlarms();
 	const published = [];
 	const values = { publish: (_type, miner, { daysLeft }) => published.push(`${miner} ${daysLeft}`) };
 	const funds = new FundsWatch(ports, { alarms, values }, () => ({ limit: 24_000_000, premium: 100_000n }));
@@ -184,7 +180,7 @@ test('fee debt and a balance of under seven days raise alarms until they are fix
 test('low-fee-limit prices the dearest proof of the period, and outlasts a small fall in prices', async () => {
 	const watch = (sectors) => {
 		const { ports, world } = setup(sectors);
-		const alarms = new NodeAlarms({ alarm: () => undefined, alarmCleared: () => undefined });
+		const { alarms } = recordedAlarms();
 		const funds = new FundsWatch(ports, { alarms, values: { publish: () => undefined } }, () => undefined);
 		world.view.sender.actor.balance = 10n ** 20n;
 		// Gas costs 1,000,000 attoFIL, and the limit pays twice for this much.
@@ -220,7 +216,7 @@ test('after a lost disk, both funds alarms name what the real actor charges, fro
 		reads++;
 		return [...sectors].map((sector) => ({ expiration: 2_880 * dayOf(sector) }));
 	};
-	const alarms = new NodeAlarms({ alarm: () => undefined, alarmCleared: () => undefined });
+	const { alarms } = recordedAlarms();
 	const funds = new FundsWatch(ports, { alarms, values: { publish: () => undefined } }, () => undefined);
 	const factsWith = async (fil) => {
 		const amount = BigInt(fil * 1e18);

@@ -12,13 +12,14 @@ import { silentLog } from '../../../../support/silent-log.ts';
 const file = '/home/config.toml';
 const level = (name) => parseConfig(`log_level = "${name}"`, file);
 
-function setUp() {
+/** The test settles each read of the file. `origins` has the sources of the settings in it. */
+function setUp(origins = []) {
 	const settings = new LiveConfig(level('info'));
 	const clock = new ManualClock();
 	const reads = [];
 	settings.follow(['log_level']);
 	const { alarms, changes } = recordedAlarms();
-	const load = async () => ({ config: await reads[reads.push(Promise.withResolvers()) - 1].promise, origins: [] });
+	const load = async () => ({ config: await reads[reads.push(Promise.withResolvers()) - 1].promise, origins });
 	const ports = { settings, clock, alarms, log: silentLog, tasks: new AbortController(), name: () => 'node' };
 	return { reloader: new Reloader(ports, { file, origins: [], load }), settings, clock, reads, changes };
 }
@@ -52,19 +53,12 @@ test('a read that hangs is reported, blocks no further thread, and is applied wh
 });
 
 test('a setting that waits for a restart keeps its value and its source', async () => {
-	const settings = new LiveConfig(level('info'));
-	settings.follow(['log_level']);
-	const config = parseConfig('log_level = "warn"\nspool.max_bytes = "1 GiB"', file);
 	const origins = ['log_level', 'spool.max_bytes'].map((key) => ({ key, source: 'file', origin: file }));
-	const ports = {
-		settings,
-		clock: new ManualClock(),
-		...recordedAlarms(),
-		log: silentLog,
-		tasks: new AbortController(),
-	};
-	const reloader = new Reloader(ports, { file, origins: [], load: async () => ({ config, origins }) });
-	await reloader.reload('command');
+	const { reloader, reads } = setUp(origins);
+	const reloaded = reloader.reload('command');
+	await settle();
+	reads[0].resolve(parseConfig('log_level = "warn"\nspool.max_bytes = "1 GiB"', file));
+	await reloaded;
 	assert.partialDeepStrictEqual(reloader.settings().settings, [
 		{ key: 'log_level', value: 'warn', source: 'file' },
 		{ key: 'spool.max_bytes', value: 2 ** 31, source: 'default' },

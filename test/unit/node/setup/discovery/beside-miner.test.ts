@@ -67,13 +67,8 @@ async function init(env: object, ...flags: string[]) {
 
 async function draft(flags: object, env = {}, { proc = at('none'), ...options } = {}) {
 	const file = at('config.toml');
-	const own = { PATH: root, XDG_CACHE_HOME: root };
-	const survey = await surveyMachine(
-		{ listen: ['4101'], ...flags },
-		{ ...NOTHING_TO_DISCOVER, ...own, ...env },
-		file,
-		proc,
-	);
+	const variables = { ...NOTHING_TO_DISCOVER, PATH: root, XDG_CACHE_HOME: root, ...env };
+	const survey = await surveyMachine({ listen: ['4101'], ...flags }, variables, file, proc);
 	await surveyMiner(survey);
 	return { survey, ...(await draftConfig(survey, { file, miners: [], proc, ...options })) };
 }
@@ -108,17 +103,8 @@ for (const [name, repo, flags, slot, profile] of [
 
 test('a join beside a miner takes only the cards that a flag names', async () => {
 	const { home } = await init({}, '--miner', 'f01000');
-	await cliWith(
-		{},
-		'roster',
-		'invite',
-		'--out',
-		at('invite.json'),
-		'--address',
-		'/ip4/127.0.0.1/tcp/1',
-		'--home',
-		home,
-	);
+	const invite = ['--out', at('invite.json'), '--address', '/ip4/127.0.0.1/tcp/1'];
+	await cliWith({}, 'roster', 'invite', ...invite, '--home', home);
 	const card = { PATH: at('bin'), CUDA_VISIBLE_DEVICES: '0', POSTER_NATIVE_CUDA: process.execPath };
 	for (const [repo, flags, slot] of [
 		['miner', [], 'cpu'],

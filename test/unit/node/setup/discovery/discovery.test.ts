@@ -2,9 +2,8 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { appendFile, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { appendFile, mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
-import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { after, test } from 'node:test';
@@ -20,10 +19,11 @@ import { cliWith, NOTHING_TO_DISCOVER } from '../../../../support/cli.ts';
 import { installSmi } from '../../../../support/fakes/nvidia-smi.ts';
 import { SENDER } from '../../../../support/founder.ts';
 import { recordedResult } from '../../../../support/lotus-replay.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
 const TOKEN = 'eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9.eyJBbGxvdyI6WyJyZWFkIl19.s3cret';
 const READ_TOKEN = `${TOKEN}-read`;
-const root = await mkdtemp(join(tmpdir(), 'poster-discovery-'));
+const root = temporaryFolder('poster-discovery-');
 const at = (path) => join(root, path);
 const answers = {
 	'/rpc/v1 Filecoin.StateNetworkName': 'calibrationnet',
@@ -55,10 +55,7 @@ const server = createServer((request, response) => void respond(request, respons
 await once(server, 'listening');
 const API = `/ip4/127.0.0.1/tcp/${server.address().port}/http`;
 const DOWN = `http://127.0.0.1:${server.address().port}/down`;
-after(async () => {
-	server.close();
-	await rm(root, { recursive: true, force: true });
-});
+after(() => server.close());
 
 for (const [path, text] of Object.entries({
 	'disk/sealed/s-t01777-3': 'x'.repeat(2048),
@@ -85,11 +82,8 @@ installSmi(at('bin'), { cards: [{ uuid: 'GPU-aa' }, { uuid: 'GPU-bb' }, { uuid: 
 /** Returns the findings, and the config as a node would load it. */
 async function discover(flags, env = {}, memoryBytes = 32 * 2 ** 30) {
 	const file = join(await mkdtemp(at('home-')), 'config.toml');
-	const survey = await surveyMachine(
-		flags,
-		{ ...NOTHING_TO_DISCOVER, PATH: root, POSTER_NATIVE_CUDA: process.execPath, ...env },
-		file,
-	);
+	const variables = { ...NOTHING_TO_DISCOVER, PATH: root, POSTER_NATIVE_CUDA: process.execPath, ...env };
+	const survey = await surveyMachine(flags, variables, file);
 	await surveyMiner(survey);
 	await surveyChain(survey);
 	const miners = survey.findings.get('miners') ?? [];
@@ -258,12 +252,8 @@ test('the init command of release 0.1 grants every role and configures none, wha
 	await appendFile(at('script/config.toml'), '[prover]\n');
 	assert.deepEqual(configuredRoles(await loadConfig(at('script/config.toml'))), ['prover']);
 	await cliWith(env, ...init, at('asked'), '--discover');
-	assert.deepEqual(configuredRoles(await loadConfig(at('asked/config.toml'))), [
-		'chain',
-		'storage',
-		'prover',
-		'submitter',
-	]);
+	const asked = await loadConfig(at('asked/config.toml'));
+	assert.deepEqual(configuredRoles(asked), ['chain', 'storage', 'prover', 'submitter']);
 });
 
 test('--gpus all without a driver stops no node', async () => {
@@ -363,13 +353,8 @@ test('init --attach goes on without a full node that it found and cannot use, bu
 		[`wrong:${API}`, [], /^Skipped the full node .*token/],
 		[`${TOKEN}:${API}`, ['--network', 'mainnet'], /^Skipped the full node .* is on calibrationnet/],
 	]) {
-		const { roles, mode, notes, config } = await attach(
-			{ FULLNODE_API_INFO: info },
-			'curio',
-			'--miner',
-			'f01000',
-			...flags,
-		);
+		const env = { FULLNODE_API_INFO: info };
+		const { roles, mode, notes, config } = await attach(env, 'curio', '--miner', 'f01000', ...flags);
 		assert.deepEqual([roles, mode, config.chain], [['prover'], null, undefined]);
 		assert.ok(
 			notes.some((note) => cause.test(note)),

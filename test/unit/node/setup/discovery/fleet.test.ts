@@ -144,13 +144,8 @@ test('Curio layers are stacked on base', async () => {
 
 test('two Damocles managers add up, and their PoSt settings are named', async () => {
 	const { miners, config, notes } = await draft('one', 'two');
-	assert.deepEqual(
-		[miners, config.storage.paths.toSorted()],
-		[
-			[3000, 3001],
-			[at('a'), at('b')],
-		],
-	);
+	assert.deepEqual(miners, [3000, 3001]);
+	assert.deepEqual(config.storage.paths.toSorted(), [at('a'), at('b')]);
 	assert.match(notes, /not taken: Common.Proving.ParallelCheckLimit, Miners.PoSt.Enabled, Miners.PoSt.GasFeeCap$/m);
 	assert.match(notes, /turns PoSt off for f03000/);
 });

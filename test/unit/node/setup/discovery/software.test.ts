@@ -151,16 +151,8 @@ test('--wallet refuses a file that is no key, or the key of another address', as
 	const key = Buffer.from(JSON.stringify({ Type: 'secp256k1', PrivateKey })).toString('hex');
 	const init = async (text, sender) => {
 		await machine.write({ wallet: text });
-		const flags = [
-			'--full-node',
-			await openFullNode(t),
-			'--miner',
-			'f01002',
-			'--sender',
-			sender,
-			'--wallet',
-			machine.at('wallet'),
-		];
+		const signing = ['--sender', sender, '--wallet', machine.at('wallet')];
+		const flags = ['--full-node', await openFullNode(t), '--miner', 'f01002', ...signing];
 		return (await machine.run('init', '--home', machine.at('home'), ...flags)).error?.message;
 	};
 	assert.match(await init('notes', SENDER), /is not usable as a key file/);

@@ -4,6 +4,7 @@ import { actorId } from '../../../../../../src/domain/ids.ts';
 import { ROLES, type Roster, type RosterPeer } from '../../../../../../src/domain/roster.ts';
 import { parseConfig } from '../../../../../../src/node/base/config/config.ts';
 import { missingRoles, ownRoles } from '../../../../../../src/node/base/config/resolve/roles.ts';
+import { peerOf } from '../../../../../support/roster-edits.ts';
 import { other, self } from '../../../../../support/views.ts';
 
 const allInOne = parseConfig(
@@ -22,16 +23,7 @@ function roster(miners: readonly number[], ...peers: readonly Partial<RosterPeer
 		network: 'testing',
 		version: 1,
 		miners: miners.map((id) => ({ miner: actorId(id), sender: `f1${id}` })),
-		peers: peers.map((peer) => ({
-			id: self,
-			name: 'n',
-			site: 's',
-			weight: 1,
-			slots: 1,
-			roles: ROLES,
-			miners: [],
-			...peer,
-		})),
+		peers: peers.map((peer) => peerOf('n', { id: self, roles: ROLES, ...peer })),
 	};
 }
 

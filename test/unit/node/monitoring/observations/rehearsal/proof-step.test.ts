@@ -21,6 +21,7 @@ async function world({ program } = {}) {
 		...node,
 		settings: { current: { rehearsal: { enabled: true, proofIntervalEpochs: 2880 } } },
 		roster: () => ({ peers: [{ id: 'self', miners: [] }], miners: [{ miner: MINER }] }),
+		winningMiners: () => undefined,
 		health: { summaries: () => [{ minerId: MINER, proofType: 10, deadlines: [] }] },
 	};
 	node.samples.followDeadlines(parts.health.summaries);
@@ -84,7 +85,7 @@ test('a failure is blamed on the memory, the parameters or the external prover',
 test('the WinningPoSt prover’s own proofs are verified, and it warms up again after a wrong proof or a new file', async () => {
 	const { parts, files, supervisors, clock } = await world();
 	const slot = new ObservedSlot(supervisors.winning);
-	const step = new WinningStep({ ...parts, winningMiners: () => undefined }, slot, 0, files);
+	const step = new WinningStep(parts, slot, 0, files);
 	const run = async () => {
 		clock.advance(1);
 		await clock.nextTurn();
@@ -102,12 +103,7 @@ test('the WinningPoSt prover’s own proofs are verified, and it warms up again 
 
 test('no proof is rehearsed once a reload sets its interval to 0', async () => {
 	const { parts, step, files, supervisors, run, jobs } = await world();
-	const winning = new WinningStep(
-		{ ...parts, winningMiners: () => undefined },
-		new ObservedSlot(supervisors.winning),
-		0,
-		files,
-	);
+	const winning = new WinningStep(parts, new ObservedSlot(supervisors.winning), 0, files);
 	parts.settings.current.rehearsal.proofIntervalEpochs = 0;
 	await run();
 	assert.deepEqual([step.steps(), winning.steps(), jobs], [[], [], []]);

@@ -77,11 +77,8 @@ test('one of two provers must be back for the proofs that the other cannot make'
 });
 
 test('a machine takes its second member with it', async () => {
-	const situation = beside(
-		'lotus',
-		situationOf([minerWith(1000, { 0: 4 }, OPEN)], [prover('a', 10), prover('b', 10)]),
-		{ mode: 'active' },
-	);
+	const base = situationOf([minerWith(1000, { 0: 4 }, OPEN)], [prover('a', 10), prover('b', 10)]);
+	const situation = beside('lotus', base, { mode: 'active' });
 	const machine = { addresses: ['gpus', '192.0.2.5'], software: [], proxies: [], resolved: {} };
 	for (const { name, profile } of situation.members)
 		if (['a', 'b'].includes(name)) Object.assign(profile, { machine, rehearsal: { enabled: false } });

@@ -15,6 +15,7 @@ import { MINUTE, member, minerWith, prover, situationOf, takenOver } from '../..
 import { systemClock } from '../../../../../support/system-clock.ts';
 
 const two = [prover('a', 10), prover('b', 10)];
+const downFor = (situation, node: string, minutes: number) => maintenance(systemClock, situation, { node, minutes });
 
 test('the plan covers 48 deadlines and names the one with the least time to spare', () => {
 	const { fits, deadlines, tightest } = plan(situationOf([minerWith(1000, { 3: 2, 9: 5 })], two), {});
@@ -77,7 +78,7 @@ test('added storage fills the emptiest deadlines first', () => {
 test('plan and maintenance refuse to answer while the deadlines of a miner are unknown', async () => {
 	const situation = { ...situationOf([minerWith(1000, {})], two), miners: [actorId(1000), actorId(2000)] };
 	assert.throws(() => plan(situation, {}), { code: 'plan-no-deadlines' });
-	await assert.rejects(maintenance(systemClock, situation, { node: 'a', minutes: 1 }), { code: 'plan-no-deadlines' });
+	await assert.rejects(downFor(situation, 'a', 1), { code: 'plan-no-deadlines' });
 });
 
 test('the next deadline skips empty ones and wraps into the next proving period', () => {
@@ -93,12 +94,11 @@ test('the next deadline skips empty ones and wraps into the next proving period'
 
 test('maintenance takes the first gap that is long enough, and ends in time for the next proof', async () => {
 	const situation = takenOver(situationOf([minerWith(1000, { 0: 1, 1: 1, 5: 1 })], two));
-	const interval = async (node: string, minutes: number) =>
-		(await maintenance(systemClock, situation, { node, minutes })).interval;
+	const interval = async (node: string, minutes: number) => (await downFor(situation, node, minutes)).interval;
 	assert.partialDeepStrictEqual(await interval('store', 65), { startInMs: 0, endWallMs: 65 * MINUTE });
 	assert.partialDeepStrictEqual(await interval('store', 66), { startInMs: 80 * MINUTE, endedBy: { deadline: 5 } });
 	assert.partialDeepStrictEqual(await interval('a', 9999), { startInMs: 0, endWallMs: null });
-	assert.partialDeepStrictEqual(await maintenance(systemClock, situation, { node: 'chain', minutes: 1440 }), {
+	assert.partialDeepStrictEqual(await downFor(situation, 'chain', 1440), {
 		interval: null,
 		longest: { endedBy: { deadline: 0 } },
 	});
@@ -113,14 +113,10 @@ test('maintenance yields to the event loop within each forecast of a fleet', asy
 
 test('an open deadline needs its members until its proofs are on chain', async () => {
 	const miner = minerWith(1000, { 0: 1 });
-	const startInMs = async () =>
-		(
-			await maintenance(
-				systemClock,
-				{ ...situationOf([miner], two, 130), proofsMade: () => 1 },
-				{ node: 'chain', minutes: 40 },
-			)
-		).interval?.startInMs;
+	const startInMs = async () => {
+		const situation = { ...situationOf([miner], two, 130), proofsMade: () => 1 };
+		return (await downFor(situation, 'chain', 40)).interval?.startInMs;
+	};
 	assert.equal(await startInMs(), 0.5 * MINUTE);
 	for (const deadline of miner.deadlines) deadline.provenPartitions = deadline.partitions;
 	assert.equal(await startInMs(), 0);
@@ -129,7 +125,7 @@ test('an open deadline needs its members until its proofs are on chain', async (
 test('a prover must be back for the backlog that builds up without it', async () => {
 	const situation = situationOf([minerWith(1000, { 0: 3 }), minerWith(2000, { 0: 3 }, 130)], two);
 	// The other prover makes five proofs from epoch 80 to 180. The sixth must be ready at 182.
-	assert.partialDeepStrictEqual((await maintenance(systemClock, situation, { node: 'a', minutes: 10 })).interval, {
+	assert.partialDeepStrictEqual((await downFor(situation, 'a', 10)).interval, {
 		endWallMs: 80 * MINUTE,
 		endedBy: { miner: 'f02000' },
 	});
@@ -138,17 +134,10 @@ test('a prover must be back for the backlog that builds up without it', async ()
 test('a member whose full node, sender or store has failed is no substitute', async () => {
 	const situation = situationOf([minerWith(1000, { 0: 1 })], [...two, member('spare', ['chain', 'submitter'])]);
 	const alarmOf = (code, subject) => ({ code, subject, facts: code === 'sender-refused' ? { miner: subject } : {} });
-	const without = async (node, code, subject, ...nodes) =>
-		(
-			await maintenance(
-				systemClock,
-				{
-					...situation,
-					incidents: mergeIncidents(nodes.flatMap((name) => incidentsOf([alarmOf(code, subject)], name, String, 0))),
-				},
-				{ node, minutes: 40 },
-			)
-		).problems;
+	const without = async (node, code, subject, ...nodes) => {
+		const incidents = mergeIncidents(nodes.flatMap((name) => incidentsOf([alarmOf(code, subject)], name, String, 0)));
+		return (await downFor({ ...situation, incidents }, node, 40)).problems;
+	};
 	assert.deepEqual(await without('chain', 'chain-lost', 'spare', 'spare'), ['no-chain', 'no-submitter']);
 	assert.deepEqual(await without('chain', 'chain-stalled', 'chain', 'chain', 'spare'), []);
 	assert.deepEqual(await without('chain', 'sender-refused', 'f01000', 'spare'), ['no-submitter']);
@@ -160,13 +149,10 @@ test('a mirror that drains or has only just stopped is no substitute', async () 
 	const paths = ['store', 'mirror'].map((node) => ({ node, sectors: 2349, problem: null }));
 	const miner = { ...minerWith(1000, { 0: 1 }), paths };
 	for (const deadline of miner.deadlines) deadline.lostWith = {};
-	const problems = async (state) =>
-		(
-			await maintenance(systemClock, situationOf([miner], [...two, member('mirror', ['storage'], { state })]), {
-				node: 'store',
-				minutes: 40,
-			})
-		).problems;
+	const problems = async (state) => {
+		const situation = situationOf([miner], [...two, member('mirror', ['storage'], { state })]);
+		return (await downFor(situation, 'store', 40)).problems;
+	};
 	assert.deepEqual(await Promise.all(['up', 'draining', 'down'].map(problems)), [
 		[],
 		['sectors-lost'],
@@ -222,7 +208,7 @@ test('a recovery needs its members from before the fault cutoff, unless the sect
 		const miner = minerWith(1000, { 5: 1 });
 		for (const counts of [miner, miner.deadlines[5]])
 			Object.assign(counts, { faulty: 2349, duePartitions: 0, ...change });
-		return await maintenance(systemClock, takenOver(situationOf([miner], [prover('a', 10)])), { node, minutes: 30 });
+		return await downFor(takenOver(situationOf([miner], [prover('a', 10)])), node, 30);
 	};
 	// The fault cutoff is at epoch 330, and the challenge at 380.
 	for (const node of ['store', 'chain', 'a']) {
@@ -251,12 +237,12 @@ test('without a chain node, a member can be down only if the others can serve a 
 	});
 	assert.partialDeepStrictEqual(plan(attached(two), { lose: 'a' }), { fits: true, attached: [{ miner: 'f01000' }] });
 	assert.equal(plan(attached(two.slice(0, 1)), { lose: 'a' }).fits, false);
-	assert.equal((await maintenance(systemClock, attached(two), { node: 'a', minutes: 60 })).interval.startInMs, 0);
-	assert.partialDeepStrictEqual(await maintenance(systemClock, attached(two.slice(0, 1)), { node: 'a', minutes: 60 }), {
+	assert.equal((await downFor(attached(two), 'a', 60)).interval.startInMs, 0);
+	assert.partialDeepStrictEqual(await downFor(attached(two.slice(0, 1)), 'a', 60), {
 		interval: null,
 		problems: ['no-prover'],
 	});
-	assert.partialDeepStrictEqual(await maintenance(systemClock, attached(two), { node: 'store', minutes: 60 }), {
+	assert.partialDeepStrictEqual(await downFor(attached(two), 'store', 60), {
 		interval: null,
 		problems: ['sectors-lost'],
 	});
