@@ -1,10 +1,9 @@
 /**
- * The full node calls, bytes and CPU time of one node with all roles and 40 miners. This checkout and release 0.8 run at
- * the same time, each on its own chain. The full node signs, which costs more calls than key files do.
+ * The full node calls, bytes and CPU time of one node with all roles and 40 miners. The full node signs, which costs
+ * more calls than key files do.
  *
  * Options: --epochs N, --epoch-ms N, --miners N, --open (every miner has an unproven partition in an open deadline),
- * --heads N (per epoch), --pending N (messages in the mpool), --release VERSION,
- * --alone (without the release), --profile DIR (writes a CPU profile of this checkout).
+ * --heads N (per epoch), --pending N (messages in the mpool), --profile DIR (writes a CPU profile of the node).
  */
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -18,7 +17,6 @@ import { defaultCacheDir } from '../../../src/io/native/build/build.ts';
 import { runNative } from '../../../src/io/native/worker/one-shot.ts';
 import { CLI_MAIN } from '../../support/cli.ts';
 import { fleetMiners, holdFile } from '../../support/fleet.ts';
-import { releasedSource } from '../../support/released-source.ts';
 import { sharedFarm } from '../../support/sector-farm.ts';
 import { until } from '../../support/until.ts';
 import { ZERO_SECTORS } from '../../support/zero-sectors.ts';
@@ -30,11 +28,9 @@ const { values } = parseArgs({
 		epochs: { type: 'string', default: '8' },
 		heads: { type: 'string', default: '4' },
 		pending: { type: 'string', default: '16000' },
-		release: { type: 'string', default: '0.8' },
 		'epoch-ms': { type: 'string', default: '30000' },
 		miners: { type: 'string', default: '40' },
 		open: { type: 'boolean', default: false },
-		alone: { type: 'boolean', default: false },
 		profile: { type: 'string' },
 	},
 });
@@ -42,6 +38,7 @@ const epochs = Number(values.epochs);
 const epochMs = Number(values['epoch-ms']);
 const count = Number(values.miners);
 const NETWORK = 'poster-fleet';
+const NAME = 'all-in-one';
 const WINDOW_EPOCHS = 60;
 const WARM_UP_MS = 20_000;
 const STAND_IN = resolve(import.meta.dirname, '../../support/fakes/trapdoor-prover.ts');
@@ -67,21 +64,21 @@ const genesis = {
 };
 const startEpoch = 2880 + 2 * WINDOW_EPOCHS - 1;
 
-async function start(name: string, ...main: readonly string[]) {
-	const root = join(folder, name);
+async function start() {
+	const root = join(folder, 'mesh');
 	await mkdir(root);
 	const cluster = await Cluster.start(root, { native, testParameters, genesis, network: NETWORK, epochMs, startEpoch });
 	stack.defer(() => cluster.close());
 	const { url, dir, miners } = cluster.chain.started;
 	const proxy = await startBusyMpool(url, Number(values.pending));
 	// The prover withholds its proofs, so the partitions stay due.
-	await mkdir(holdFile(root, name));
-	const args = [STAND_IN, '--params', testParameters, '--hold', holdFile(root, name)];
+	await mkdir(holdFile(root, NAME));
+	const args = [STAND_IN, '--params', testParameters, '--hold', holdFile(root, NAME)];
 	await cluster.createMesh({
 		root: join(root, 'homes'),
 		network: NETWORK,
 		miners: miners.map(({ sender }, i) => ({ miner: ids[i], sender })),
-		members: [{ name, example: 'all-in-one', roles: ROLES, slots: 1 }],
+		members: [{ name: NAME, example: 'all-in-one', roles: ROLES, slots: 1 }],
 		config: {
 			epoch_ms: epochMs,
 			network: { listen: ['/ip4/127.0.0.1/tcp/0'] },
@@ -92,13 +89,14 @@ async function start(name: string, ...main: readonly string[]) {
 			submitter: { wallets: null, miners: miners.map(({ miner }) => ({ miner, wallet: 'node' })) },
 		},
 	});
-	const node = cluster.node(name);
-	const command = [process.execPath, ...main, 'start', '--json', '--home', node.home.paths.root] as const;
-	await node.runs(await cluster.processes.start(name, command, { ...process.env, POSTER_NATIVE: native }));
+	const node = cluster.node(NAME);
+	const profile = values.profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${values.profile}`];
+	const command = [process.execPath, ...profile, CLI_MAIN, 'start', '--json', '--home', node.home.paths.root] as const;
+	await node.runs(await cluster.processes.start(NAME, command, { ...process.env, POSTER_NATIVE: native }));
 	const metrics = async () => (await fetch(node.control.access('/metrics').url)).text();
 	const isRead = async () => (await metrics()).match(/^poster_miner_state_epoch\{/gm)?.length === count;
-	await until(`${name} has read all miners`, isRead, 600_000, 2000);
-	return { name, chain: cluster.chain, pid: node.process.pid, metrics, proxy };
+	await until('the node has read all miners', isRead, 600_000, 2000);
+	return { chain: cluster.chain, pid: node.process.pid, metrics, proxy };
 }
 
 /** Answered and failed calls by method. */
@@ -109,7 +107,7 @@ function callsIn(metrics: string): Map<string, number> {
 	return calls;
 }
 
-async function measure({ name, chain, pid, metrics, proxy }: Awaited<ReturnType<typeof start>>) {
+async function measure({ chain, pid, metrics, proxy }: Awaited<ReturnType<typeof start>>) {
 	const before = callsIn(await metrics());
 	const began = performance.now();
 	// Serving the metrics costs CPU time too.
@@ -135,19 +133,10 @@ async function measure({ name, chain, pid, metrics, proxy }: Awaited<ReturnType<
 		executionsPerEpoch: methods.GasEstimateMessageGas ?? 0,
 		cpuMsPerEpoch,
 	});
-	console.log(JSON.stringify({ node: name, ...figures, methods: rounded(methods) }));
-	return { cpuMsPerEpoch, bytesPerEpoch };
+	console.log(JSON.stringify({ ...figures, methods: rounded(methods) }));
 }
 
-const profile = values.profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${values.profile}`];
-const released = () =>
-	start('release', join(releasedSource(values.release).extract(join(folder, 'source')), 'cli/main.ts'));
-const nodes = await Promise.all([start('checkout', ...profile, CLI_MAIN), ...(values.alone ? [] : [released()])]);
+const node = await start();
 // The first heads and the first rehearsal round are not typical.
-for (let i = 0; i < 8; i++) {
-	await Promise.all([sleep(WARM_UP_MS / 8), ...nodes.map(({ chain }) => chain.call('Devnet.Mine', [1, 0]))]);
-}
-const [own, old] = await Promise.all(nodes.map(measure));
-const ratio = (key: keyof typeof own): number => Number((own[key] / old[key]).toFixed(3));
-if (old !== undefined)
-	console.log(JSON.stringify({ cpuRatio: ratio('cpuMsPerEpoch'), bytesRatio: ratio('bytesPerEpoch') }));
+for (let i = 0; i < 8; i++) await Promise.all([sleep(WARM_UP_MS / 8), node.chain.call('Devnet.Mine', [1, 0])]);
+await measure(node);

@@ -1,7 +1,7 @@
 /**
  * `npm run bench -- NAME [OPTION…]`: runs one benchmark. Without a name, it lists them.
  * `npm run bench -- --short [NAME]` runs the short forms, which only show that each benchmark still works: a
- * wrong result fails one, and a missed performance target does not. They need the git history, Go, FUSE and Chromium.
+ * wrong result fails one, and a missed performance target does not. They need Go, FUSE and Chromium.
  */
 import type { Need } from '../../../scripts/needs.ts';
 import { runStages, type Stage } from '../../../scripts/stages.ts';
@@ -22,13 +22,13 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
 	winning: ['a 32 GiB WinningPoSt, compared with rust-fil-proofs, and through a mesh', own('winning'), '--mesh-only --requests 1'],
 	storage: ['indexing 1.3 million sectors', own('storage'), '--sectors 10000'],
 	health: ['watching 1.3 million scattered sectors', own('health'), ''],
-	read: ['vanilla proofs from slow storage, compared with release 0.2 and rust-fil-proofs', own('read'), '--only nas --max-sectors 2'],
+	read: ['vanilla proofs from slow storage, compared with rust-fil-proofs', own('read'), '--only nas --max-sectors 2'],
 	repair: ['rebuilding tree files, compared with rust-fil-proofs', own('repair'), '4'],
 	precheck: ['the CPU time of the pre-check', own('precheck'), '15'],
 	streams: ['transferring the vanilla proofs of a partition', own('streams'), '--repetitions 1'],
 	requests: ['requested proofs through the Curio adapter', own('requests'), '--runs 1'],
 	adapters: ['the Lotus and Damocles adapters at full size', own('adapters'), ''],
-	fleet: ['the full node calls and CPU time of 40 miners, compared with release 0.8', own('fleet'), '--miners 4 --epochs 2 --epoch-ms 2000'],
+	fleet: ['the full node calls and CPU time of 40 miners', own('fleet'), '--miners 4 --epochs 2 --epoch-ms 2000'],
 	dashboard: ["the dashboard's load time with 40 miners and 90 days", own('dashboard'), '--runs 1'],
 	machines: ['the faults and the CPU time of a site with 200 members and 40 miners, in virtual time', own('machines', '--max-old-space-size=16000', '--external-memory-accounted-in-global-limit', '--max-semi-space-size=64'), '--machines 36 --miners 2 --disks 2'],
 };

@@ -1,8 +1,7 @@
 /**
- * `npm run bench -- read [--released WORKER] [--library PROGRAM] [--only nas|disk] [--max-sectors N]`:
- * vanilla proofs of 32 GiB sectors behind a slow mount with a cold cache. It compares this worker with that of release 0.2
- * and with rust-fil-proofs at its best thread count. The first run builds both references; the options name ready ones.
- * The last line is JSON.
+ * `npm run bench -- read [--library PROGRAM] [--only nas|disk] [--max-sectors N]`: vanilla proofs of 32 GiB sectors
+ * behind a slow mount with a cold cache. It compares the worker with rust-fil-proofs at its best thread count. The
+ * first run builds that reference, unless `--library` names a ready one. The last line is JSON.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -13,12 +12,10 @@ import { parseArgs, promisify } from 'node:util';
 import { run, TARGET } from '../../../scripts/cargo.ts';
 import { actorId, hex32 } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';
-import { ensureNative as buildNative, defaultCacheDir } from '../../../src/io/native/build/build.ts';
 import { NativeVanillaSource } from '../../../src/io/native/storage/vanilla-source.ts';
 import { NativeChild } from '../../../src/io/native/worker/native-child.ts';
 import { memoryLog } from '../../support/memory-log.ts';
 import { ensureNative } from '../../support/native-fixtures.ts';
-import { releasedSource } from '../../support/released-source.ts';
 import { NAS, ONE_DISK, type Profile, slowMount } from '../../support/slow-mount.ts';
 import { systemClock } from '../../support/system-clock.ts';
 import { writeZeroSectors, ZERO_COMM_R, zeroManifest } from '../../support/zero-sectors.ts';
@@ -38,17 +35,10 @@ interface Load {
 }
 
 const text = { type: 'string' } as const;
-const { values: options } = parseArgs({ options: { released: text, library: text, only: text, 'max-sectors': text } });
+const { values: options } = parseArgs({ options: { library: text, only: text, 'max-sectors': text } });
 const capped = (sectors: number): number => Math.min(sectors, Number(options['max-sectors'] ?? sectors));
 const scratch = await mkdtemp(join(tmpdir(), 'poster-bench-read-'));
 const storage = (rows: number): string => join(scratch, `rows-${rows}`);
-
-function releasedWorker(): Promise<string> {
-	const release = releasedSource('0.2');
-	assert.ok(!release.skip, release.skip || undefined);
-	const sources = release.extractNative(join(scratch, 'release'));
-	return buildNative({ sources, cacheDir: defaultCacheDir(process.env) });
-}
 
 function libraryProgram(): string {
 	run('cargo', 'build', '--quiet', '--release', '--locked', '--example', 'bench_library');
@@ -115,44 +105,37 @@ const aim = (name: string, value: number, target: number): void => {
 
 try {
 	const worker = await ensureNative();
-	const released = options.released ?? (await releasedWorker());
 	const library = options.library ?? libraryProgram();
 	const numbers = (count: number): number[] => zeroManifest(capped(count)).map(({ number }) => number);
 	await writeZeroSectors(storage(2), MINER, numbers(500), 2);
 	for (const rows of [1, 3]) await writeZeroSectors(storage(rows), MINER, numbers(100), rows);
-	const compare = async (name: string, load: Load, sectors: number, releasedSectors: number) => {
-		const now = await timeWorker(worker, load, capped(sectors));
-		const before = await timeWorker(released, load, capped(releasedSectors));
-		const wallRatio = Number((now.wallMs / before.wallMs).toPrecision(3));
-		console.log(`${name}: ${wallRatio} of release 0.2's wall time`);
-		console.table({ 'this worker': rounded(now), 'release 0.2': rounded(before) });
-		results[name] = { wallRatio, worker: rounded(now), released: rounded(before) };
-		aim('peak memory (MB)', Math.max(now.peakRssMb, targets['peak memory (MB)']?.value ?? 0), 200);
-		return { now, before, wallRatio };
+	const measure = async (name: string, load: Load, sectors: number) => {
+		const figures = await timeWorker(worker, load, capped(sectors));
+		results[name] = rounded(figures);
+		console.table({ [name]: results[name] });
+		aim('peak memory (MB)', Math.max(figures.peakRssMb, targets['peak memory (MB)']?.value ?? 0), 200);
+		return figures;
 	};
 	const window = { rows: 2, proofType: WINDOW };
 	const winning = { rows: 2, proofType: WINNING };
 
 	if (options.only !== 'disk') {
-		const { now, before, wallRatio } = await compare('NAS, WindowPoSt', { ...window, profile: NAS }, 500, 24);
+		const ours = await measure('NAS, WindowPoSt', { ...window, profile: NAS }, 500);
 		const best = await timeLibrary(
 			library,
 			NAS,
 			[16, 64, 128, 256].map((threads) => [threads, Math.max(48, threads)]),
 		);
 		results['NAS, library'] = rounded(best);
-		aim('WindowPoSt wall time / release 0.2', wallRatio, 0.1);
-		aim('WindowPoSt wall time / library', now.wallMs / best.wallMs, 0.5);
-		aim('CPU / release 0.2', now.cpuMs / before.cpuMs, 0.5);
-		aim('opens', now.opens, 11);
-		aim('reads', now.reads, 45);
-		aim('cores for 20 sectors per second', (20 * now.cpuMs) / 1000, 0.2);
-		const block = await compare('NAS, WinningPoSt', { ...winning, profile: NAS }, 5, 3);
-		aim('WinningPoSt wall time / release 0.2', block.wallRatio, 0.25);
-		for (const rows of [1, 3]) await compare(`NAS, ${rows} discarded rows`, { ...window, rows, profile: NAS }, 100, 4);
+		aim('WindowPoSt wall time / library', ours.wallMs / best.wallMs, 0.5);
+		aim('opens', ours.opens, 11);
+		aim('reads', ours.reads, 45);
+		aim('cores for 20 sectors per second', (20 * ours.cpuMs) / 1000, 0.2);
+		await measure('NAS, WinningPoSt', { ...winning, profile: NAS }, 5);
+		for (const rows of [1, 3]) await measure(`NAS, ${rows} discarded rows`, { ...window, rows, profile: NAS }, 100);
 	}
 	if (options.only !== 'nas') {
-		await compare('one disk, WindowPoSt', { ...window, profile: ONE_DISK }, 16, 12);
+		await measure('one disk, WindowPoSt', { ...window, profile: ONE_DISK }, 16);
 		results['one disk, library'] = rounded(
 			await timeLibrary(
 				library,
@@ -160,7 +143,7 @@ try {
 				[1, 16].map((threads) => [threads, 8]),
 			),
 		);
-		await compare('one disk, WinningPoSt', { ...winning, profile: ONE_DISK }, 1, 1);
+		await measure('one disk, WinningPoSt', { ...winning, profile: ONE_DISK }, 1);
 	}
 } finally {
 	await rm(scratch, { recursive: true, force: true });
