@@ -38,13 +38,10 @@ const maxFee = attoFil(10n ** 18n);
 
 export function chainCompliance(name: string, open: () => Promise<ChainSubject>): void {
 	const rule = (what: string, check: (subject: ChainSubject) => Promise<void>): void => {
-		test(`${name}: ${what}`, async () => {
+		test(`${name}: ${what}`, async (t) => {
 			const subject = await open();
-			try {
-				await check(subject);
-			} finally {
-				await subject.close();
-			}
+			t.after(() => subject.close());
+			await check(subject);
 		});
 	};
 
@@ -157,7 +154,7 @@ export function chainCompliance(name: string, open: () => Promise<ChainSubject>)
 	rule('every query for something that does not exist returns an RPC error', async ({ chain, miners }) => {
 		const { key, height } = await chain.head();
 		const field = Bitfield.of([0]);
-		for (const ask of [
+		const queries = [
 			chain.provingDeadline(noMiner, key),
 			chain.deadlines(noMiner, key),
 			chain.partitions(noMiner, deadlineIndex(0), key),
@@ -171,9 +168,8 @@ export function chainCompliance(name: string, open: () => Promise<ChainSubject>)
 			chain.minerInfo(miners[0], unknownTipSet),
 			chain.postRandomness(miners[0], height, unknownTipSet),
 			chain.commitRandomness(height, unknownTipSet),
-		]) {
-			await assert.rejects(ask, rpcError);
-		}
+		];
+		await Promise.all(queries.map((query) => assert.rejects(query, rpcError)));
 	});
 
 	rule('randomness is stable, differs by epoch and miner, and is unavailable for future epochs', async (subject) => {

@@ -19,31 +19,25 @@ async function find(directory: Directory, timeoutMs = 30_000): Promise<NodeId[]>
 }
 
 export function directoryCompliance(name: string, open: () => Promise<DirectoryNetwork>): void {
-	test(`${name}: every node finds the other holders of a miner`, async () => {
+	test(`${name}: every node finds the other holders of a miner`, async (t) => {
 		const network = await open();
-		try {
-			const [a, b, ...others] = network.nodes;
-			assert.ok(a !== undefined && b !== undefined && others.length >= 2);
-			a.directory.provide(miner, true);
-			b.directory.provide(miner, true);
-			for (const { directory } of others) {
-				await until('both holders', async () => (await find(directory)).join() === [a.id, b.id].sort().join());
-				assert.deepEqual(await directory.find(actorId(1001), 30_000), []);
-			}
-			assert.deepEqual(await find(a.directory), [b.id], 'a node does not find itself');
-		} finally {
-			await network.close();
+		t.after(() => network.close());
+		const [a, b, ...others] = network.nodes;
+		assert.ok(a !== undefined && b !== undefined && others.length >= 2);
+		a.directory.provide(miner, true);
+		b.directory.provide(miner, true);
+		for (const { directory } of others) {
+			await until('both holders', async () => (await find(directory)).join() === [a.id, b.id].sort().join());
+			assert.deepEqual(await directory.find(actorId(1001), 30_000), []);
 		}
+		assert.deepEqual(await find(a.directory), [b.id], 'a node does not find itself');
 	});
 
-	test(`${name}: a lookup that times out does not reject`, async () => {
+	test(`${name}: a lookup that times out does not reject`, async (t) => {
 		const network = await open();
-		try {
-			const [a] = network.nodes;
-			assert.ok(a !== undefined);
-			assert.deepEqual(await find(a.directory, 0), []);
-		} finally {
-			await network.close();
-		}
+		t.after(() => network.close());
+		const [a] = network.nodes;
+		assert.ok(a !== undefined);
+		assert.deepEqual(await find(a.directory, 0), []);
 	});
 }

@@ -66,29 +66,23 @@ export function meshCompliance(name: string, open: (count: number) => Promise<Me
 		count: number,
 		run: (nodes: readonly [Witness, Witness, Witness], all: readonly Witness[]) => Promise<void>,
 	): void => {
-		test(`${name}: ${title}`, async () => {
+		test(`${name}: ${title}`, async (t) => {
 			const network = await open(count);
-			try {
-				const nodes = await Promise.all(network.nodes.map(started));
-				// Rules for fewer nodes ignore the surplus names.
-				await run(nodes as unknown as readonly [Witness, Witness, Witness], nodes);
-			} finally {
-				await network.close();
-			}
+			t.after(() => network.close());
+			const nodes = await Promise.all(network.nodes.map(started));
+			// Rules for fewer nodes ignore the surplus names.
+			await run(nodes as unknown as readonly [Witness, Witness, Witness], nodes);
 		});
 	};
 
-	test(`${name}: publishing before start or after stop does nothing`, async () => {
+	test(`${name}: publishing before start or after stop does nothing`, async (t) => {
 		const network = await open(1);
-		try {
-			const [{ mesh } = assert.fail('no node')] = network.nodes;
-			await mesh.publish(bytes('early'));
-			await started({ mesh });
-			await mesh.stop();
-			await mesh.publish(bytes('late'));
-		} finally {
-			await network.close();
-		}
+		t.after(() => network.close());
+		const [{ mesh } = assert.fail('no node')] = network.nodes;
+		await mesh.publish(bytes('early'));
+		await started({ mesh });
+		await mesh.stop();
+		await mesh.publish(bytes('late'));
 	});
 
 	rule('members connect, and each connection is reported once', 3, async (_, all) => {

@@ -41,13 +41,10 @@ async function drain(reader: BulkReader): Promise<Uint8Array[]> {
 
 export function streamsCompliance(name: string, open: () => Promise<StreamsPair>): void {
 	const rule = (title: string, run: (pair: StreamsPair) => Promise<void>): void => {
-		test(`${name}: ${title}`, async () => {
+		test(`${name}: ${title}`, async (t) => {
 			const pair = await open();
-			try {
-				await run(pair);
-			} finally {
-				await pair.close();
-			}
+			t.after(() => pair.close());
+			await run(pair);
 		});
 	};
 	callRules(rule);

@@ -20,9 +20,7 @@ export interface VanillaSubject {
 const never = new AbortController().signal;
 
 async function collect(generated: AsyncIterable<VanillaResult>): Promise<VanillaResult[]> {
-	const all: VanillaResult[] = [];
-	for await (const one of generated) all.push(one);
-	return all.sort((a, b) => a.sector - b.sector);
+	return (await Array.fromAsync(generated)).sort((a, b) => a.sector - b.sector);
 }
 
 /** The vanilla proofs of all sectors of the request, in order. */
