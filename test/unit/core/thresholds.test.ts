@@ -22,11 +22,12 @@ import { objectedSectorsAt } from '../../../src/core/proofs/index.ts';
 import { OBJECTIONS_PER_AUTHOR } from '../../../src/core/proofs/objections.ts';
 import { refusalsToAttach } from '../../../src/core/sectors/index.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
-import { epoch, partitionIndex, sectorNumber } from '../../../src/domain/ids.ts';
+import { epoch, sectorNumber } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { ClaimBench, itemOf } from '../../support/claim-bench.ts';
 import { CoreBench, DUE_CHALLENGE as challenge, idleRecord, MINER, published } from '../../support/core.ts';
-import { signedOnce, workOf } from '../../support/submit-bench.ts';
+import { dueOf, signedOnce, workOf } from '../../support/submit-bench.ts';
+import { showChain } from './events.ts';
 
 const NOW = 190;
 const item = itemOf(0);
@@ -37,11 +38,8 @@ const scattered = (count: number): Bitfield => Bitfield.of(Array.from({ length: 
 /** A chain node whose view has this many partitions. */
 function seeing(partitions: number, holders: readonly string[] = []) {
 	const bench = new CoreBench({ self: ['chain'], ...Object.fromEntries(holders.map((name) => [name, ['storage']])) });
-	const { sectorCount, sectorRoot } = item;
-	const due = Array.from({ length: partitions }, (_, i) => ({ partition: partitionIndex(i), sectorCount, sectorRoot }));
-	const sender = { address: 'f1', nonce: 0, pool: [] };
-	const view = { miner: MINER, epoch: epoch(NOW), challenges: [{ challenge, due, posted: null }], sender, baseFee: 1n };
-	const effects = [...bench.give({ type: 'head', epoch: epoch(NOW) }), ...bench.give({ type: 'chain-view', view })];
+	const due = Array.from({ length: partitions }, (_, i) => dueOf(i));
+	const effects = showChain(bench, NOW, [{ challenge, due, posted: null }]);
 	return { bench, effects: [...effects, ...bench.second()], partition: bench.state.partitions.get(item.id) };
 }
 

@@ -3,17 +3,17 @@ import { test } from 'node:test';
 import type { Announcement } from '../../../../src/codec/mesh/announcement.ts';
 import { decodePayload, encodePayload } from '../../../../src/codec/mesh/envelope.ts';
 import { workItem } from '../../../../src/codec/mesh/work-id.ts';
-import type { ChainView } from '../../../../src/core/api.ts';
 import { ANNOUNCEMENT_SPAN_EPOCHS } from '../../../../src/core/deadlines/announcements.ts';
 import { isCancelled, LONE_ANNOUNCER_EPOCHS } from '../../../../src/core/deadlines/quorum.ts';
 import { FIRST_SYNC_MS } from '../../../../src/core/membership/identity.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
-import { attoFil, deadlineIndex, epoch, type Hex32, hex32, partitionIndex } from '../../../../src/domain/ids.ts';
+import { deadlineIndex, epoch, type Hex32, hex32, partitionIndex } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import type { Challenge, DuePartition } from '../../../../src/domain/work.ts';
 import { itemOf } from '../../../support/claim-bench.ts';
-import { CoreBench, DUE_CHALLENGE, idleRecord, MINER, published } from '../../../support/core.ts';
+import { CoreBench, DUE_CHALLENGE, idleRecord, published } from '../../../support/core.ts';
 import { fc } from '../../../support/seeded.ts';
+import { showView } from '../events.ts';
 
 const challengeOf = (change: Partial<Challenge> = {}): Challenge => ({ ...DUE_CHALLENGE, ...change });
 const dueOf = (partition: number, root: Hex32 = hex32('33'.repeat(32))): DuePartition => ({
@@ -25,13 +25,8 @@ const page = (challenge: Challenge, first = 0, count: number = limits.announceme
 	challenge,
 	items: Array.from({ length: count }, (_, i) => dueOf(first + i)),
 });
-const viewOf = (challenge: Challenge, due: readonly DuePartition[], at = 165): ChainView => ({
-	miner: MINER,
-	epoch: epoch(at),
-	challenges: [{ challenge, due, posted: null }],
-	sender: { address: 'f1sender', nonce: 0, pool: [] },
-	baseFee: attoFil(100n),
-});
+const show = (bench: CoreBench, challenge: Challenge, due = [dueOf(0)]) =>
+	showView(bench, 165, [{ challenge, due, posted: null }]);
 
 /** Announces two false challenges of 16 pages each: 8,192 partitions. */
 function flood(bench: CoreBench, liar: string): void {
@@ -49,7 +44,7 @@ test('an announcer cannot exceed its quota, and partitions from the local view a
 	flood(bench, 'liar');
 	assert.equal(bench.state.partitions.size, limits.announcerWorks);
 	assert.ok((bench.state.ignored.get('announcer-quota') ?? 0) > 0);
-	bench.give({ type: 'chain-view', view: viewOf(challengeOf(), [dueOf(0)]) });
+	show(bench, challengeOf());
 	const item = workItem('corenet', challengeOf(), dueOf(0));
 	assert.equal(bench.state.partitions.get(item.id)?.localView, 'agrees');
 });
@@ -64,7 +59,7 @@ test('in a full table, the local view evicts partitions known only from peers', 
 		}
 	}
 	assert.equal(bench.state.partitions.size, limits.works);
-	bench.give({ type: 'chain-view', view: viewOf(challengeOf(), [dueOf(0)]) });
+	show(bench, challengeOf());
 	const item = workItem('corenet', challengeOf(), dueOf(0));
 	assert.equal(bench.state.partitions.get(item.id)?.localView, 'agrees');
 	assert.equal(bench.state.partitions.size, limits.works);
@@ -170,7 +165,7 @@ test('two members cannot cancel a partition that two others support, and the oth
 	const honest = new CoreBench({ self: chain, a: chain, b: chain });
 	for (const said of [ann, tomb]) for (const name of ['a', 'b']) honest.receive(name, said, 165);
 	honest.give({ type: 'head', epoch: epoch(165) });
-	const effects = [...honest.give({ type: 'chain-view', view: viewOf(challengeOf(), [dueOf(0)]) })];
+	const effects = [...show(honest, challengeOf())];
 	for (let i = 0; i < 5; i++) effects.push(...honest.second());
 	assert.equal(published(effects, 'ann').length, 1);
 });
@@ -193,8 +188,8 @@ test('a retracted partition is announced again when it returns to the local view
 	const there = challengeOf();
 	const here = challengeOf({ randomness: hex32('6c'.repeat(31).concat('1c')) });
 	bench.give({ type: 'head', epoch: epoch(165) });
-	const told = [viewOf(there, [dueOf(0)]), viewOf(here, [dueOf(0)]), viewOf(there, [dueOf(0)])].map((view) => {
-		const effects = [...bench.give({ type: 'chain-view', view }), ...bench.second()];
+	const told = [there, here, there].map((challenge) => {
+		const effects = [...show(bench, challenge), ...bench.second()];
 		return [published(effects, 'ann').length, published(effects, 'tomb').length];
 	});
 	assert.deepEqual(told, [
@@ -211,7 +206,7 @@ test('a reorg retracts all partitions of a deadline in a statement that peers ca
 	const due = Array.from({ length: 8 }, (_, index) => dueOf(index));
 	bench.give({ type: 'head', epoch: epoch(165) });
 	const effects = [challengeOf(), challengeOf({ randomness: hex32('1c'.repeat(32)) })].flatMap((challenge) => [
-		...bench.give({ type: 'chain-view', view: viewOf(challenge, due) }),
+		...show(bench, challenge, due),
 		...bench.second(),
 	]);
 	const [tomb] = published(effects, 'tomb');
@@ -225,11 +220,8 @@ test('a single announcer is accepted after a wait, even if the other chain node 
 	const item = itemOf(1);
 	const { partition, sectorCount, sectorRoot } = item;
 	bench.receive('a', record, 165);
-	bench.receive(
-		'a',
-		{ kind: 'ann', body: { challenge: DUE_CHALLENGE, items: [{ partition, sectorCount, sectorRoot }] } },
-		165,
-	);
+	const body = { challenge: DUE_CHALLENGE, items: [{ partition, sectorCount, sectorRoot }] };
+	bench.receive('a', { kind: 'ann', body }, 165);
 	bench.give({ type: 'manifest-held', root: sectorRoot, sectors: Bitfield.of([0, 1, 2, 3]) });
 	const since = bench.now;
 	while (!bench.state.jobs.has(item.id) && bench.now - since < 300_000) {

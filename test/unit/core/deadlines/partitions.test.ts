@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { resultHash, workItem } from '../../../../src/codec/mesh/work-id.ts';
+import { workItem } from '../../../../src/codec/mesh/work-id.ts';
 import type { Effect } from '../../../../src/core/api.ts';
 import { MANIFEST_FETCHES } from '../../../../src/core/deadlines/manifests.ts';
 import { addPartition } from '../../../../src/core/deadlines/partitions.ts';
@@ -8,40 +8,32 @@ import { LONE_ANNOUNCER_EPOCHS } from '../../../../src/core/deadlines/quorum.ts'
 import { RETIRED_PER_SECOND } from '../../../../src/core/deadlines/retention.ts';
 import { currentLoad } from '../../../../src/core/leases/index.ts';
 import { neededMs } from '../../../../src/core/leases/planning/load.ts';
-import { Bitfield } from '../../../../src/domain/bitfield.ts';
-import {
-	attoFil,
-	deadlineIndex,
-	epoch,
-	type Hex32,
-	hex32,
-	type NodeId,
-	partitionIndex,
-} from '../../../../src/domain/ids.ts';
+import { deadlineIndex, epoch, hex32, type NodeId, partitionIndex } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import type { DuePartition } from '../../../../src/domain/work.ts';
 import { ClaimBench, itemOf } from '../../../support/claim-bench.ts';
-import { CoreBench, idleRecord } from '../../../support/core.ts';
+import { CoreBench, DUE_CHALLENGE, idleRecord } from '../../../support/core.ts';
+import { of } from '../../../support/submit-bench.ts';
 import { fakeManifest, workOf } from '../../../support/work-items.ts';
+import { receiveResult, resultOf, showChain } from '../events.ts';
 
 /** The default estimate for a small proof. */
 const PROOF_MS = 10_000;
 
 function announcementOf(partition: number) {
-	const {
-		id: _id,
-		key: _key,
-		partition: number,
-		sectorCount,
-		sectorRoot,
-		...challenge
-	} = workOf(fakeManifest(1, 2), {
-		partition,
-	});
-	return { challenge, items: [{ partition: number, sectorCount, sectorRoot }] };
+	const { sectorCount, sectorRoot } = workOf(fakeManifest(1, 2));
+	return { challenge: DUE_CHALLENGE, items: [{ partition, sectorCount, sectorRoot }] };
 }
+
+/** More partitions than can be fetched at once, each with a manifest of its own. */
+const MANY = Array.from({ length: 2 * MANIFEST_FETCHES }, (_, i) => ({
+	partition: partitionIndex(i),
+	sectorCount: 2,
+	sectorRoot: hex32(String(i).padStart(64, '0')),
+}));
 const askedFor = (effects: readonly Effect[]): readonly NodeId[] =>
-	effects.flatMap((effect) => (effect.type === 'fetch-manifest' ? effect.from : []));
+	of(effects, 'fetch-manifest').flatMap(({ from }) => from);
+const roots = (effects: readonly Effect[]) => of(effects, 'fetch-manifest').map(({ root }) => root);
 
 test('a manifest is requested first from the peers most likely to have it', () => {
 	const provers = Object.fromEntries([...'defgh'].map((name) => [name, ['prover'] as const]));
@@ -77,29 +69,17 @@ test('partitions that nobody will prove add no load', () => {
 		PROOF_MS;
 	assert.equal(rounds(), 2);
 	const [id] = bench.state.partitions.keys();
-	for (const name of ['a', 'b']) {
-		const { challenge } = announcementOf(0);
-		bench.receive(
-			name,
-			{ kind: 'tomb', body: { challenge, reason: 'superseded', works: id === undefined ? [] : [id] } },
-			165,
-		);
-	}
+	const body = { challenge: DUE_CHALLENGE, reason: 'superseded', works: [id] } as const;
+	for (const name of ['a', 'b']) bench.receive(name, { kind: 'tomb', body }, 165);
 	assert.equal(rounds(), 1);
 });
 
 test('manifest requests are bounded, omit closed deadlines and back off', () => {
 	const bench = new CoreBench({ a: ['prover'], chain: ['chain'] });
 	bench.give({ type: 'connected', peer: bench.id('chain') });
-	const roots = (effects: readonly Effect[]): readonly Hex32[] =>
-		effects.flatMap((effect) => (effect.type === 'fetch-manifest' ? [effect.root] : []));
-	const items = Array.from({ length: 2 * MANIFEST_FETCHES }, (_, i) => ({
-		partition: partitionIndex(i),
-		sectorCount: 2,
-		sectorRoot: hex32(String(i).padStart(64, '0')),
-	}));
 	const { challenge } = announcementOf(0);
-	const open = roots([...bench.receive('chain', { kind: 'ann', body: { challenge, items } }, 165), ...bench.second()]);
+	const body = { challenge, items: MANY };
+	const open = roots([...bench.receive('chain', { kind: 'ann', body }, 165), ...bench.second()]);
 	assert.equal(open.length, MANIFEST_FETCHES);
 	const [first] = open;
 	assert.ok(first !== undefined);
@@ -110,7 +90,7 @@ test('manifest requests are bounded, omit closed deadlines and back off', () => 
 		flying = roots([...failed, ...bench.second()]);
 		for (const root of flying) asked.set(root, (asked.get(root) ?? 0) + 1);
 	}
-	assert.equal(asked.size, items.length, 'each has its turn');
+	assert.equal(asked.size, MANY.length, 'each has its turn');
 	assert.ok((asked.get(first) ?? 0) <= 8, `${asked.get(first)} times in 100 seconds`);
 	bench.receive('chain', { kind: 'rec', body: idleRecord({ chain: true }) }, challenge.close);
 	for (const root of flying) bench.give({ type: 'manifest-failed', root });
@@ -121,21 +101,11 @@ test('manifests of confirmed partitions are fetched before those of unconfirmed 
 	const bench = new CoreBench({ self: ['prover'], a: ['chain'], b: ['chain'], liar: ['chain'] });
 	bench.give({ type: 'connected', peer: bench.id('a') });
 	const { challenge, items } = announcementOf(0);
-	const falsely = Array.from({ length: 2 * MANIFEST_FETCHES }, (_, i) => ({
-		partition: partitionIndex(i),
-		sectorCount: 2,
-		sectorRoot: hex32(String(i).padStart(64, '0')),
-	}));
-	const early = { ...challenge, close: epoch(challenge.close - 1) };
-	const asked = [
-		...bench.receive('liar', { kind: 'ann', body: { challenge: early, items: falsely } }, 165),
-		...bench.second(),
-	];
+	const unconfirmed = { challenge: { ...challenge, close: epoch(challenge.close - 1) }, items: MANY };
+	const asked = [...bench.receive('liar', { kind: 'ann', body: unconfirmed }, 165), ...bench.second()];
 	for (let i = 0; i < 10; i++) bench.second();
 	bench.give({ type: 'head', epoch: epoch(165 + LONE_ANNOUNCER_EPOCHS) });
 	for (const name of ['a', 'b']) bench.receive(name, { kind: 'ann', body: { challenge, items } }, 167);
-	const roots = (effects: readonly Effect[]): readonly Hex32[] =>
-		effects.flatMap((effect) => (effect.type === 'fetch-manifest' ? [effect.root] : []));
 	const [first] = roots(asked);
 	assert.ok(first !== undefined);
 	const next = [...bench.give({ type: 'manifest-failed', root: first }), ...bench.second()];
@@ -161,13 +131,10 @@ test("an announcer that floods the table loses its own entries and evicts nobody
 		const body = { challenge: { ...challenge, deadline: deadlineIndex(deadline) }, items };
 		bench.receive(name, { kind: 'ann', body }, 165);
 	};
-	for (const [name, deadline] of [
-		['a', 4],
-		['b', 4],
-		['b', 5],
-		['liar', 6],
-	] as const)
-		say(name, deadline);
+	say('a', 4);
+	say('b', 4);
+	say('b', 5);
+	say('liar', 6);
 	assert.deepEqual(new Set(known()), new Set([4, 5]));
 	assert.equal(bench.state.partitions.size, limits.works);
 });
@@ -191,16 +158,7 @@ test('a proven partition is kept even if chain nodes report a much earlier epoch
 	const proven = itemOf(0);
 	const open = itemOf(1);
 	for (const item of [proven, open]) bench.announce(item);
-	const body = {
-		work: proven.id,
-		proof: new Uint8Array(192).fill(1),
-		skipped: Bitfield.empty,
-		refusals: [],
-		proveMs: 1,
-	};
-	bench.receive('p', { kind: 'res', body }, 165);
-	const hash = resultHash(body.proof, body.skipped);
-	bench.give({ type: 'verified', work: proven.id, hash, verdict: 'good' });
+	receiveResult(bench, 'p', resultOf(proven.id), 165);
 	bench.state.clock.latest = bench.state.clock.others = {
 		epoch: proven.challenge - limits.announcementAheadEpochs - 5,
 		at: bench.now,
@@ -229,11 +187,7 @@ test('an expired deadline is retired in batches until it is gone', () => {
 	const bench = new CoreBench({ self: ['chain'] });
 	const due = Array.from({ length: 3 * RETIRED_PER_SECOND }, (_, i) => announcementOf(i).items[0] as never);
 	const { challenge } = announcementOf(0);
-	const sender = { address: 'f1sender', nonce: 0, pool: [] };
-	const challenges = [{ challenge, due, posted: null }];
-	bench.give({ type: 'head', epoch: challenge.challenge });
-	const view = { miner: challenge.miner, epoch: challenge.challenge, challenges, sender, baseFee: attoFil(1n) };
-	bench.give({ type: 'chain-view', view });
+	showChain(bench, challenge.challenge, [{ challenge, due, posted: null }]);
 	bench.now += 80 * 30_000;
 	bench.give({ type: 'head', epoch: epoch(challenge.close + limits.retentionEpochs + 1) });
 	const left = [0, 1, 2, 3, 4].map(() => {

@@ -27,12 +27,8 @@ function heard(words: readonly Word[]): CoreBench {
 	const chains = Object.fromEntries([...'bcdefg'].map((name) => [name, ['chain'] as const]));
 	const bench = new CoreBench({ a: ['prover'], ...chains });
 	for (const { author, about, sequence } of words) {
-		bench.receiveAs(
-			author,
-			{ kind: 'ann', body: { challenge, items: [itemOf(about), itemOf(about + 1)] } },
-			165,
-			sequence,
-		);
+		const body = { challenge, items: [itemOf(about), itemOf(about + 1)] };
+		bench.receiveAs(author, { kind: 'ann', body }, 165, sequence);
 	}
 	return bench;
 }

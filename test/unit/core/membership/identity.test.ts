@@ -15,6 +15,10 @@ import { fc } from '../../../support/seeded.ts';
 const sent = (effects: readonly Effect[]): readonly Envelope[] =>
 	effects.flatMap((effect) => (effect.type === 'publish' ? [effect.envelope] : []));
 
+/** A peer relays a statement with this node's key. */
+const handBack = (bench: CoreBench, envelope: Envelope) =>
+	bench.give({ type: 'statement', envelope, raw: new Uint8Array(1), relay: bench.id('a'), ageMs: 0 });
+
 test('no (incarnation, sequence) is used twice, whenever the node crashes and whatever writes it loses', async () => {
 	const { config } = new CoreBench({ self: ['prover'], a: ['chain'] }).state;
 	const lives = fc.array(fc.record({ statements: fc.nat({ max: 2_300 }), torn: fc.boolean() }), {
@@ -65,7 +69,7 @@ test('an own statement with a future version raises key-cloned and stops claims'
 	const own = (change: Partial<Envelope>): readonly Effect[] => {
 		const base = { network: 'corenet', from: bench.id('self'), incarnation, sequence: sequence - 1, epoch: epoch(165) };
 		const envelope = { ...base, kind: 'rec', body: idleRecord(), ...change } as Envelope;
-		return bench.give({ type: 'statement', envelope, raw: new Uint8Array(1), relay: bench.id('a'), ageMs: 0 });
+		return handBack(bench, envelope);
 	};
 	const alarms = (effects: readonly Effect[]): readonly string[] =>
 		effects.flatMap((effect) => (effect.type === 'alarm' ? [effect.alarm.code] : []));
@@ -90,13 +94,7 @@ test('a node with a lost or rolled-back store continues after its previous incar
 		const incarnation = begun + lead;
 		const said = { network: 'corenet', from: bench.id('self'), incarnation, sequence: sequence + 4, epoch: epoch(1) };
 		const former: Envelope = { ...said, kind: 'rec', body: idleRecord() };
-		const told = bench.give({
-			type: 'statement',
-			envelope: former,
-			raw: new Uint8Array(1),
-			relay: bench.id('a'),
-			ageMs: 0,
-		});
+		const told = handBack(bench, former);
 		for (const envelope of sent([...told, ...bench.second()])) assert.equal(envelope.incarnation, incarnation + 1);
 		assert.equal(bench.state.identity.cloned, false);
 	}

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Effect, Event } from '../../../../src/core/api.ts';
+import type { Effect } from '../../../../src/core/api.ts';
 import { createState, step } from '../../../../src/core/poster.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { ClaimBench, itemOf } from '../../../support/claim-bench.ts';
@@ -9,41 +9,16 @@ import { CoreBench, published } from '../../../support/core.ts';
 const LIVES = 25;
 const BLOCK_AND_MORE = 1_200;
 
-/** Successive runs on one store, each ended by a kill. */
-class Lives {
-	readonly bench = new CoreBench({ self: ['prover'], a: ['chain'], b: ['chain'] });
-	readonly #disk = this.bench.disk;
-	#state = this.bench.state;
-	now = 0;
-
-	begin(): void {
-		this.#state = createState(
-			this.bench.state.config,
-			[...this.#disk].sort(([x], [y]) => (x < y ? -1 : 1)),
-		);
-	}
-
-	give(event: Event): readonly Effect[] {
-		const { persist, after } = step(this.#state, event, this.now);
-		for (const write of persist) {
-			if (write.type === 'put') this.#disk.set(write.key, write.value);
-			else this.#disk.delete(write.key);
-		}
-		return after;
-	}
-}
-
 test('a restarted node never repeats an incarnation and sequence', () => {
-	const lives = new Lives();
+	const bench = new CoreBench({ self: ['prover'], a: ['chain'], b: ['chain'] });
 	const said = new Set<string>();
 	for (let life = 0; life < LIVES; life++) {
-		lives.begin();
-		const effects = [...lives.give({ type: 'tick' })];
+		const effects = [...bench.restart()];
 		// Each slot change publishes a record. Publish a few, or more than one reserved block.
 		const changes = life % 5 === 0 ? BLOCK_AND_MORE : life;
 		for (let i = 0; i < changes; i++) {
-			lives.now += limits.recordPauseMs;
-			effects.push(...lives.give({ type: 'slots', slots: i % 2 === 0 ? [] : ['slot0'] }));
+			bench.now += limits.recordPauseMs;
+			effects.push(...bench.give({ type: 'slots', slots: i % 2 === 0 ? [] : ['slot0'] }));
 		}
 		const records = published(effects, 'rec');
 		assert.ok(records.length > changes / 2);

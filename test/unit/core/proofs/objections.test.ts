@@ -2,13 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodeRecord } from '../../../../src/codec/mesh/record.ts';
-import { resultHash } from '../../../../src/codec/mesh/work-id.ts';
 import type { Effect } from '../../../../src/core/api.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
-import { epoch, type SectorNumber, sectorNumber, type WorkId } from '../../../../src/domain/ids.ts';
+import { type SectorNumber, sectorNumber, type WorkId } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { decided, itemOf } from '../../../support/claim-bench.ts';
 import { CoreBench, DUE_CHALLENGE as challenge, MINER, published } from '../../../support/core.ts';
+import { dueOf, secondsOf } from '../../../support/submit-bench.ts';
+import { receiveResult, resultOf, showChain } from '../events.ts';
 
 const NOW = 190;
 const all = Bitfield.of([0, 1, 2, 3]);
@@ -25,26 +26,13 @@ function storage(partitions: number, open = all): CoreBench {
 }
 
 function see(made: CoreBench, at: number, partitions: number): readonly Effect[] {
-	const due = Array.from({ length: partitions }, (_, i) => {
-		const { partition, sectorCount, sectorRoot } = itemOf(i);
-		return { partition, sectorCount, sectorRoot };
-	});
-	const challenges = [{ challenge, due, posted: Bitfield.empty }];
-	const sender = { address: 'f1', nonce: 0, pool: [] };
-	const view = { miner: MINER, epoch: epoch(at), challenges, sender, baseFee: 1n as never };
-	return [...made.give({ type: 'head', epoch: epoch(at) }), ...made.give({ type: 'chain-view', view })];
+	const due = Array.from({ length: partitions }, (_, i) => dueOf(i));
+	return showChain(made, at, [{ challenge, due, posted: Bitfield.empty }]);
 }
 
 /** Delivers a verified result that skips these sectors. */
 function prove(made: CoreBench, partition: number, skipped: Bitfield): readonly Effect[] {
-	const { id } = itemOf(partition);
-	const body = { work: id, proof: new Uint8Array(192), skipped, refusals: [], proveMs: 1 };
-	made.receive('p', { kind: 'res', body }, NOW);
-	return made.give({ type: 'verified', work: id, hash: resultHash(body.proof, skipped), verdict: 'good' });
-}
-
-function seconds(made: CoreBench, count: number): readonly Effect[] {
-	return Array.from({ length: count }, () => made.second()).flat();
+	return receiveResult(made, 'p', resultOf(itemOf(partition).id, { skipped }), NOW);
 }
 
 function told(effects: readonly Effect[]): readonly NodeRecord[] {
@@ -55,9 +43,9 @@ test('each skipped sector gets one objection, however many partitions have skips
 	const items = limits.recordObjections;
 	const made = storage(items);
 	const effects = Array.from({ length: items }, (_, i) => prove(made, i, all.subtract(Bitfield.of([3])))).flat();
-	effects.push(...seconds(made, 5));
+	effects.push(...secondsOf(made, 5));
 	assert.equal(decided(effects, 'object').length, items);
-	const later = seconds(made, 60);
+	const later = secondsOf(made, 60);
 	assert.deepEqual(decided(later, 'object'), []);
 	assert.ok(told(later).length <= 3, 'nothing new is told');
 });
@@ -68,7 +56,7 @@ test('objections that do not fit in one record are published in rotation', () =>
 	for (let i = 0; i < items; i++) prove(made, i, all.subtract(Bitfield.of([3])));
 	const seen = new Set<WorkId>();
 	for (let minutes = 0; minutes < 60 && seen.size < items; minutes++) {
-		for (const { objections } of told(seconds(made, 30))) {
+		for (const { objections } of told(secondsOf(made, 30))) {
 			assert.ok(objections.length <= limits.recordObjections);
 			for (const { work } of objections) seen.add(work);
 		}

@@ -4,8 +4,10 @@ import { test } from 'node:test';
 import { resultHash, workItem } from '../../../../src/codec/mesh/work-id.ts';
 import { MAX_OFFERS, OFFER_MS } from '../../../../src/core/proofs/replication.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
-import { epoch, hex32, partitionIndex } from '../../../../src/domain/ids.ts';
-import { CoreBench, DUE_CHALLENGE as challenge, idleRecord, MINER, published } from '../../../support/core.ts';
+import { hex32, partitionIndex } from '../../../../src/domain/ids.ts';
+import { decided } from '../../../support/claim-bench.ts';
+import { CoreBench, DUE_CHALLENGE as challenge, idleRecord, published } from '../../../support/core.ts';
+import { receiveResult, resultOf, showChain } from '../events.ts';
 
 const NOW = challenge.open;
 const due = { partition: partitionIndex(0), sectorCount: 4, sectorRoot: hex32('33'.repeat(32)) };
@@ -23,23 +25,10 @@ function prover(skipped = Bitfield.empty): CoreBench {
 		sub: ['chain', 'submitter'],
 	});
 	for (let i = 0; i < 24; i++) bench.second();
-	bench.give({ type: 'head', epoch: NOW });
-	const sender = { address: 'f1sender', nonce: 0, pool: [] };
-	const challenges = [{ challenge, due: [due], posted: null }];
-	bench.give({
-		type: 'chain-view',
-		view: { miner: MINER, epoch: epoch(NOW), challenges, sender, baseFee: 1n as never },
-	});
+	showChain(bench, NOW, [{ challenge, due: [due], posted: null }]);
 	for (const name of ['p1', 'p2', 'sub']) bench.receive(name, { kind: 'rec', body: empty }, NOW);
 	bench.give({ type: 'manifest-held', root: due.sectorRoot, sectors: Bitfield.of([1, 2, 3, 4]) });
-	const body = { work: item.id, proof: new Uint8Array(192), skipped, refusals: [], proveMs: 1 };
-	bench.receive('self', { kind: 'res', body }, NOW);
-	bench.give({
-		type: 'verified',
-		work: item.id,
-		hash: resultHash(body.proof, body.skipped),
-		verdict: 'good',
-	});
+	receiveResult(bench, 'self', resultOf(item.id, { skipped }), NOW);
 	assert.equal(bench.state.results.get(item.id)?.best?.statement.envelope.from, bench.id('self'));
 	return bench;
 }
@@ -93,6 +82,5 @@ test('a result from a previous run is logged as recovered', () => {
 	bench.restart();
 	const hash = resultHash(new Uint8Array(192), Bitfield.empty);
 	const told = bench.give({ type: 'verified', work: item.id, hash, verdict: 'good' });
-	const decisions = told.flatMap((effect) => (effect.type === 'decision' ? [effect.decision] : []));
-	assert.equal(decisions.find(({ name }) => name === 'result-stored')?.reason, 'recovered');
+	assert.equal(decided(told, 'result-stored')[0]?.reason, 'recovered');
 });

@@ -12,19 +12,14 @@ import { ClaimBench, decided, itemOf } from '../../../support/claim-bench.ts';
 import { MINER, published } from '../../../support/core.ts';
 import { runs } from '../../../support/runs.ts';
 import { fc } from '../../../support/seeded.ts';
+import { of } from '../../../support/submit-bench.ts';
+import { gatherAll, receiveResult, resultOf } from '../events.ts';
 
 const four = Bitfield.of([0, 1, 2, 3]);
-const resultOf = (work: WorkId, byte: number, skipped: Bitfield = Bitfield.empty) => ({
-	work,
-	proof: new Uint8Array(192).fill(byte),
-	skipped,
-	refusals: [],
-	proveMs: 1,
-});
 
 test('the order of results is total: fewest skips, then the lower hash', async () => {
 	const ranked = fc.record({ skips: fc.nat({ max: 3 }), byte: fc.nat({ max: 5 }) }).map(({ skips, byte }) => {
-		const result = resultOf('00'.repeat(32) as WorkId, byte, Bitfield.of(Array.from({ length: skips }, (_, i) => i)));
+		const result = resultOf('00'.repeat(32), { fill: byte, skipped: four.slice(0, skips) });
 		return { result, hash: hex32(`0${byte}`.repeat(32)) };
 	});
 	await fc.assert(
@@ -45,7 +40,7 @@ test('an unverified result is not stored, counted or served, and an invalid one 
 	bench.give({ type: 'slots', slots: [] });
 	bench.announce(item);
 	const before = buildDigest(bench.state);
-	const lie = resultOf(item.id, 1);
+	const lie = resultOf(item.id, { fill: 1 });
 	const asked = bench.receive('p', { kind: 'res', body: lie }, 165);
 	assert.equal(asked.filter(({ type }) => type === 'verify').length, 1);
 	assert.deepEqual(buildDigest(bench.state), before);
@@ -56,14 +51,9 @@ test('an unverified result is not stored, counted or served, and an invalid one 
 		1,
 	);
 	assert.ok(!bench.disk.has(`r/${item.id}`));
-	assert.deepEqual(
-		bench.receive('p', { kind: 'res', body: resultOf(item.id, 2) }, 165).filter(({ type }) => type === 'verify'),
-		[],
-	);
+	assert.deepEqual(of(bench.receive('p', { kind: 'res', body: resultOf(item.id, { fill: 2 }) }, 165), 'verify'), []);
 	// Other authors are not affected.
-	bench.receive('q', { kind: 'res', body: resultOf(item.id, 3) }, 165);
-	const good = resultHash(new Uint8Array(192).fill(3), Bitfield.empty);
-	const effects = bench.give({ type: 'verified', work: item.id, hash: good, verdict: 'good' });
+	const effects = receiveResult(bench, 'q', resultOf(item.id, { fill: 3 }), 165);
 	assert.equal(decided(effects, 'result-stored').length, 1);
 	assert.ok(bench.disk.has(`r/${item.id}`));
 });
@@ -74,7 +64,7 @@ test('a better result replaces a worse one, and never the reverse', () => {
 	bench.give({ type: 'slots', slots: [] });
 	bench.announce(item);
 	const receive = (byte: number, skipped: Bitfield): readonly Effect[] => {
-		const body = resultOf(item.id, byte, skipped);
+		const body = resultOf(item.id, { fill: byte, skipped });
 		const heard = bench.receive('p', { kind: 'res', body }, 165);
 		const hash = resultHash(body.proof, skipped);
 		return [...heard, ...bench.give({ type: 'verified', work: item.id, hash, verdict: 'good' })];
@@ -91,13 +81,13 @@ test('a lease lasts until its proof is verified, and ends in the step that publi
 	bench.give({ type: 'holdings', miner: MINER, sectors: four });
 	bench.announce(item);
 	const { id } = item;
-	bench.give({ type: 'gathered', work: id, peer: bench.id('self'), ok: four, failed: [] });
+	gatherAll(bench, item);
 	bench.give({ type: 'gather-ended', work: id, peer: bench.id('self'), code: null });
 	bench.second();
 	bench.give({ type: 'prove-progress', work: id, slot: 'slot0', phase: 'groth16', permille: 500 });
 	const leased = (effects: readonly Effect[]): readonly boolean[] =>
 		published(effects, 'rec').map(({ kind, body }) => kind === 'rec' && body.leases.some(({ work }) => work === id));
-	const { proof } = resultOf(id, 7);
+	const { proof } = resultOf(id);
 	const proved = [...bench.give({ type: 'proved', work: id, slot: 'slot0', proof, proveMs: 1_000 }), ...bench.second()];
 	assert.ok(leased(proved).length > 0 && leased(proved).every(Boolean), 'the lease stands while the proof is verified');
 	assert.deepEqual(published(proved, 'res'), []);
@@ -126,7 +116,7 @@ test('results are verified by earliest close, with closed deadlines last', () =>
 	}
 	const busyWith = itemOf(999);
 	for (const item of [busyWith, ...items]) bench.announce(item);
-	const receive = ({ id }: WorkItem) => bench.receive('p', { kind: 'res', body: resultOf(id, 1) }, 165);
+	const receive = ({ id }: WorkItem) => bench.receive('p', { kind: 'res', body: resultOf(id) }, 165);
 	const order: WorkId[] = [];
 	for (let effects = [busyWith, ...items].flatMap(receive); ;) {
 		const [verify] = effects.flatMap((effect) => (effect.type === 'verify' ? [effect] : []));

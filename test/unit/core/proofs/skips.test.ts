@@ -1,7 +1,6 @@
 /** What backs a skip, and who may reopen a partition. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { resultHash } from '../../../../src/codec/mesh/work-id.ts';
 import type { Effect } from '../../../../src/core/api.ts';
 import { backedSkips } from '../../../../src/core/proofs/index.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
@@ -12,6 +11,8 @@ import { decided, itemOf } from '../../../support/claim-bench.ts';
 import { CoreBench, DUE_CHALLENGE as challenge, idleRecord, MINER, published } from '../../../support/core.ts';
 import { runs } from '../../../support/runs.ts';
 import { fc } from '../../../support/seeded.ts';
+import { dueOf } from '../../../support/submit-bench.ts';
+import { receiveResult, resultOf, showView } from '../events.ts';
 
 const all = Bitfield.of([0, 1, 2, 3]);
 const item = itemOf(0);
@@ -34,15 +35,9 @@ function bench(): CoreBench {
 /** Adds the partition to the local view. */
 function see(made: CoreBench): void {
 	made.give({ type: 'head', epoch: epoch(NOW) });
-	const { partition, sectorCount, sectorRoot } = item;
-	const challenges = [{ challenge, due: [{ partition, sectorCount, sectorRoot }], posted: Bitfield.empty }];
-	const sender = { address: 'f1', nonce: 0, pool: [] };
 	made.give({ type: 'slots', slots: [] });
-	made.give({
-		type: 'chain-view',
-		view: { miner: MINER, epoch: epoch(NOW), challenges, sender, baseFee: 1n as never },
-	});
-	made.give({ type: 'manifest-held', root: sectorRoot, sectors: all });
+	showView(made, NOW, [{ challenge, due: [dueOf(0)], posted: Bitfield.empty }]);
+	made.give({ type: 'manifest-held', root: item.sectorRoot, sectors: all });
 }
 
 const hold = (made: CoreBench, name: string, sectors: Bitfield): readonly Effect[] =>
@@ -83,9 +78,7 @@ test('in a large mesh, a member that only stores leaves the skip alarms to other
 	const others = Object.fromEntries(Array.from({ length: 30 }, (_, index) => [`p${index}`, ['prover']]));
 	const made = new CoreBench({ self: ['storage', 'chain'], ...others });
 	see(made);
-	const body = { work: item.id, proof: new Uint8Array(192), skipped: Bitfield.of([1, 2]), refusals: [], proveMs: 1 };
-	made.receive('p0', { kind: 'res', body }, NOW);
-	made.give({ type: 'verified', work: item.id, hash: resultHash(body.proof, body.skipped), verdict: 'good' });
+	receiveResult(made, 'p0', resultOf(item.id, { skipped: Bitfield.of([1, 2]) }), NOW);
 	assert.deepEqual(made.state.alarms.keys(), [`many-skips/${item.id}`, `unbacked-skip/${item.id}`]);
 	made.give({ type: 'roster', roster: made.rosterOf({ self: ['storage'], ...others }, 2), hash: item.sectorRoot });
 	made.give({ type: 'opened', work: item.id, ok: Bitfield.of([2]), failed: [] });
@@ -120,11 +113,7 @@ test('a refusal needs the storage role and failures in two epochs', () => {
 
 /** Delivers a result that skips sector 1, then a member's objection that names the holder. */
 function reopened(made: CoreBench, by: string, holder: string): readonly Effect[] {
-	const skipped = Bitfield.of([1]);
-	const body = { work: item.id, proof: new Uint8Array(192), skipped, refusals: [], proveMs: 1 };
-	made.receive('liar', { kind: 'res', body }, NOW);
-	const hash = resultHash(body.proof, skipped);
-	made.give({ type: 'verified', work: item.id, hash, verdict: 'good' });
+	receiveResult(made, 'liar', resultOf(item.id, { skipped: Bitfield.of([1]) }), NOW);
 	return objectTo(made, by, holder);
 }
 

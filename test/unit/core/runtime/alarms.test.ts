@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { workItem } from '../../../../src/codec/mesh/work-id.ts';
 import { raisePartitionAlarm } from '../../../../src/core/deadlines/index.ts';
 import { raiseAlarm } from '../../../../src/core/runtime/index.ts';
-import { attoFil, epoch, hex32, partitionIndex } from '../../../../src/domain/ids.ts';
+import { epoch } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
-import { CoreBench, DUE_CHALLENGE, MINER } from '../../../support/core.ts';
+import { CoreBench, DUE_CHALLENGE } from '../../../support/core.ts';
+import { dueOf, workOf } from '../../../support/submit-bench.ts';
+import { showView } from '../events.ts';
 
 test('only alarms about past actions are limited, and the reports can say so', () => {
 	const { state } = new CoreBench({ self: ['prover'] });
@@ -66,16 +67,8 @@ function due() {
 		}
 	})({ self: ['chain'] });
 	bench.head(DUE_CHALLENGE.open);
-	const partition = { partition: partitionIndex(0), sectorCount: 4, sectorRoot: hex32('33'.repeat(32)) };
-	const view = {
-		miner: MINER,
-		epoch: epoch(DUE_CHALLENGE.open),
-		challenges: [{ challenge: DUE_CHALLENGE, due: [partition], posted: null }],
-		sender: { address: 'f1sender', nonce: 0, pool: [] },
-		baseFee: attoFil(1n),
-	};
-	bench.give({ type: 'chain-view', view });
-	const { id } = workItem('corenet', DUE_CHALLENGE, partition);
+	showView(bench, DUE_CHALLENGE.open, [{ challenge: DUE_CHALLENGE, due: [dueOf(0)], posted: null }]);
+	const { id } = workOf(0);
 	assert.ok(bench.state.partitions.has(id));
 	return { bench, id };
 }

@@ -10,22 +10,18 @@ import { type Hex32, hex32 } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { ClaimBench, decided, itemOf, leaseOf } from '../../../support/claim-bench.ts';
 import { published } from '../../../support/core.ts';
+import { receiveResult, resultOf } from '../events.ts';
 
 const item = itemOf(0);
-const proof = new Uint8Array(192).fill(3);
-const hash = resultHash(proof, Bitfield.empty);
+const result = resultOf(item.id, { fill: 3 });
+const hash = resultHash(result.proof, result.skipped);
 
 /** The store of a node that had a verified result from p. */
 function diskWithResult() {
 	const bench = new ClaimBench({ others: 1 });
 	bench.give({ type: 'slots', slots: [] });
 	bench.announce(item);
-	bench.receive(
-		'p',
-		{ kind: 'res', body: { work: item.id, proof, skipped: Bitfield.empty, refusals: [], proveMs: 1 } },
-		165,
-	);
-	bench.give({ type: 'verified', work: item.id, hash, verdict: 'good' });
+	receiveResult(bench, 'p', result, 165);
 	assert.ok(bench.disk.has(`r/${item.id}`));
 	return { bench, disk: [...bench.disk].sort(([a], [b]) => (a < b ? -1 : 1)) };
 }
@@ -138,12 +134,8 @@ test("manifests are kept while a large deadline's view is still being read", () 
 
 test('distrust survives a restart, but not a change of verifying keys', () => {
 	const { bench } = diskWithResult();
-	const second = new Uint8Array(192).fill(4);
-	const body = { work: itemOf(1).id, proof: second, skipped: Bitfield.empty, refusals: [], proveMs: 1 };
 	bench.announce(itemOf(1));
-	bench.receive('p', { kind: 'res', body }, 165);
-	const judged = resultHash(second, Bitfield.empty);
-	bench.give({ type: 'verified', work: itemOf(1).id, hash: judged, verdict: 'bad' });
+	receiveResult(bench, 'p', resultOf(itemOf(1).id, { fill: 4 }), 165, 'bad');
 	const { config } = bench.state;
 	const trusts = (keys: Hex32): boolean => {
 		const state = createState({ ...config, keys }, bench.disk);

@@ -11,6 +11,8 @@ import type { Role } from '../../../../src/domain/roster.ts';
 import type { DuePartition } from '../../../../src/domain/work.ts';
 import { CoreBench, DUE_CHALLENGE as challenge, MINER, OTHER_MINER, published } from '../../../support/core.ts';
 import { fc } from '../../../support/seeded.ts';
+import { of } from '../../../support/submit-bench.ts';
+import { showView } from '../events.ts';
 
 const sectors = Bitfield.of([1, 2, 3, 4]);
 
@@ -130,30 +132,16 @@ function storageWithItem(more: Readonly<Record<string, readonly Role[]>> = {}): 
 	bench.give({ type: 'head', epoch: epoch(165) });
 	bench.give({ type: 'holdings', miner: MINER, sectors });
 	bench.receive('other', { kind: 'hold', body: { miner: MINER, sectors } }, 165);
-	bench.give({
-		type: 'chain-view',
-		view: {
-			miner: MINER,
-			epoch: epoch(165),
-			challenges: [{ challenge, due: [due], posted: null }],
-			sender: { address: 'f1sender', nonce: 0, pool: [] },
-			baseFee: 100n as never,
-		},
-	});
+	showView(bench, 165, [{ challenge, due: [due], posted: null }]);
 	return bench;
 }
 
 test('sectors stay on the prefetch list after they were read or failed', () => {
 	const bench = storageWithItem();
-	const [order] = bench
-		.give({ type: 'manifest-held', root: due.sectorRoot, sectors })
-		.filter(({ type }) => type === 'prefetch');
+	const [order] = of(bench.give({ type: 'manifest-held', root: due.sectorRoot, sectors }), 'prefetch');
 	assert.deepEqual(order?.type === 'prefetch' && order.works.map((entry) => [...entry.sectors]), [[1, 2, 3, 4]]);
 	const told = bench.give({ type: 'opened', work: work.id, ok: Bitfield.of([1, 2, 3]), failed: missing(4) });
-	assert.deepEqual(
-		told.filter(({ type }) => type === 'prefetch'),
-		[],
-	);
+	assert.deepEqual(of(told, 'prefetch'), []);
 });
 
 test('nothing is prefetched for a partition that the local full node contradicts', () => {
@@ -162,10 +150,7 @@ test('nothing is prefetched for a partition that the local full node contradicts
 	assert.equal(truly.filter(({ type }) => type === 'prefetch').length, 1);
 	const items = [{ ...due, partition: partitionIndex(7) }];
 	const falsely = bench.receive('liar', { kind: 'ann', body: { challenge, items } }, 165);
-	assert.deepEqual(
-		[...falsely, ...bench.second()].filter(({ type }) => type === 'prefetch'),
-		[],
-	);
+	assert.deepEqual(of([...falsely, ...bench.second()], 'prefetch'), []);
 });
 
 test('the first failure of one sector does not spoil the refusal of another', () => {

@@ -16,6 +16,8 @@ import { limits } from '../../../../src/domain/limits.ts';
 import type { WorkItem } from '../../../../src/domain/work.ts';
 import { ClaimBench, decided, itemOf, leaseOf } from '../../../support/claim-bench.ts';
 import { idleRecord, MINER } from '../../../support/core.ts';
+import { of } from '../../../support/submit-bench.ts';
+import { gatherAll } from '../events.ts';
 
 const NOT_OURS = actorId(2000);
 const filter = (change: Partial<SlotFilter>): SlotFilter => ({
@@ -57,14 +59,7 @@ test('a partition is proven in the slot that accepts it', () => {
 	const item = itemOf(0);
 	on.announce(item);
 	assert.ok(on.state.jobs.has(item.id));
-	const effects = on.give({
-		type: 'gathered',
-		work: item.id,
-		peer: on.id('self'),
-		ok: Bitfield.of([0, 1, 2, 3]),
-		failed: [],
-	});
-	const proofs = effects.flatMap((effect) => (effect.type === 'prove' ? [effect.slot] : []));
+	const proofs = of(gatherAll(on, item), 'prove').map(({ slot }) => slot);
 	assert.deepEqual(proofs, ['slot1']);
 });
 
@@ -93,7 +88,7 @@ function fail(on: ClaimBench, item: WorkItem, code: string): string | null {
 	const beacons = (): void => on.others.forEach((name) => void on.beacon(name));
 	const wait = on.state.jobs.has(item.id) ? 0 : on.msUntil('claim', 60_000, beacons);
 	if (wait === null) return null;
-	on.give({ type: 'gathered', work: item.id, peer: on.id('self'), ok: Bitfield.of([0, 1, 2, 3]), failed: [] });
+	gatherAll(on, item);
 	const slot = on.state.jobs.get(item.id)?.slot ?? null;
 	if (slot !== null) on.give({ type: 'prove-failed', work: item.id, slot, code });
 	return slot;
@@ -102,7 +97,7 @@ function fail(on: ClaimBench, item: WorkItem, code: string): string | null {
 /** Gathers and proves the partition, and returns the slot. */
 function prove(on: ClaimBench, item: WorkItem, verdict: 'good' | 'bad' = 'good'): string {
 	if (!on.state.jobs.has(item.id)) on.msUntil('claim', 60_000);
-	on.give({ type: 'gathered', work: item.id, peer: on.id('self'), ok: Bitfield.of([0, 1, 2, 3]), failed: [] });
+	gatherAll(on, item);
 	const slot = on.state.jobs.get(item.id)?.slot ?? '';
 	on.give({ type: 'proved', work: item.id, slot, proof: new Uint8Array(192), proveMs: 1 });
 	const hash = on.state.jobs.get(item.id)?.hash;
@@ -176,12 +171,10 @@ for (const [when, ms] of [
 		const on = bench([], 2);
 		const first = itemOf(0);
 		const second = itemOf(1);
-		const estimate = { proofType: first.proofType, device: 'cpu', p50Ms: ms, p95Ms: ms, p99Ms: ms };
-		on.give({ type: 'slot-time', slot: 'slot1', estimate });
+		on.timeSlot('slot1', ms);
 		for (const item of [first, second]) {
 			on.announce(item);
-			const ok = Bitfield.of([0, 1, 2, 3]);
-			on.give({ type: 'gathered', work: item.id, peer: on.id('self'), ok, failed: [] });
+			gatherAll(on, item);
 		}
 		const slotOf = (item: WorkItem): string | null | undefined => on.state.jobs.get(item.id)?.slot;
 		assert.deepEqual([slotOf(first), slotOf(second)], ['slot0', null]);
@@ -335,17 +328,14 @@ test('a partition is not claimed with less time left than the fastest timed proo
 
 for (const [what, slotFilters] of [
 	['without a filter', []],
-	[
-		'with a filter that lets all of it through',
-		[{ slot: 'slot0', proofTypes: null, miners: [MINER], readsOwnStorage: false }],
-	],
+	['with a filter that lets all of it through', [filter({ miners: [MINER] })]],
 ] as const) {
 	test(`an earlier close displaces a queued job, ${what}`, () => {
 		const on = bench(slotFilters);
 		const later = { deadline: deadlineIndex(4), challenge: epoch(161), close: epoch(300) };
 		const first = on.itemOfRank(0, later);
 		on.announce(first);
-		on.give({ type: 'gathered', work: first.id, peer: on.id('self'), ok: Bitfield.of([0, 1, 2, 3]), failed: [] });
+		gatherAll(on, first);
 		on.announce(on.itemOfRank(0, later));
 		for (let i = 0; i < 20; i++) on.second();
 		assert.equal(on.state.jobs.size, 2, 'one is gathered ahead');
@@ -379,7 +369,7 @@ test('a job queued for a busy slot is displaced by a partition whose slot is idl
 const NARROW = [filter({ slot: 'slot1', miners: [MINER] })];
 const gathered = (on: ClaimBench, item: WorkItem): void => {
 	if (!on.state.jobs.has(item.id)) on.msUntil('claim', 60_000);
-	on.give({ type: 'gathered', work: item.id, peer: on.id('self'), ok: Bitfield.of([0, 1, 2, 3]), failed: [] });
+	gatherAll(on, item);
 	on.second();
 };
 
@@ -394,12 +384,8 @@ test('the most restricted eligible slot is used first', () => {
 
 test('the fastest of otherwise equal slots is used first', () => {
 	const on = bench([], 3);
-	for (const [slot, p95Ms] of [
-		['slot1', 25_000],
-		['slot2', 5_000],
-	] as const) {
-		on.timeSlot(slot, p95Ms);
-	}
+	on.timeSlot('slot1', 25_000);
+	on.timeSlot('slot2', 5_000);
 	const item = itemOf(0);
 	on.announce(item);
 	gathered(on, item);

@@ -11,7 +11,6 @@ import { DUE_CHALLENGE, published, seal } from '../../../support/core.ts';
 import {
 	dueOf,
 	messageOf,
-	NOW,
 	of,
 	paramsOf,
 	preparedFor,
@@ -19,6 +18,7 @@ import {
 	secondsOf,
 	sectors,
 } from '../../../support/submit-bench.ts';
+import { receiveMessage } from '../events.ts';
 
 /** `5002` on the chain and in the mesh. */
 const SAME = Bitfield.of([2]);
@@ -32,11 +32,6 @@ function signed(skipped: Bitfield) {
 	bench.prove(0, skipped);
 	const [prepare] = of(bench.see(LATE), 'prepare');
 	return { bench, ...bench.sign(prepare) };
-}
-
-function receive(bench: SubmitBench, submission, statement) {
-	const effects = [...bench.receive('other', statement, NOW)];
-	return [...effects, ...bench.give({ type: 'message-checked', cid: submission.cid, verdict: 'good' })];
 }
 
 function restart(bench: SubmitBench) {
@@ -62,7 +57,7 @@ test('a message that 0.15 has stored as an extension is pushed, and is not signe
 	bench.prove(0, DIFFERENT);
 	const message = messageOf(bench, paramsOf(0, { skipped: DIFFERENT }));
 	const data = extensionData('submission', SUBMISSION).encode(message);
-	receive(bench, message, { kind: 'sub', body: message });
+	receiveMessage(bench, message);
 	const [key, stored] = [...bench.disk].find(([key]) => key.endsWith(message.cid));
 	const body = { key: `submission/${message.work}`, expires: DUE_CHALLENGE.close, data };
 	const envelope = { ...readStatement(stored).envelope, kind: 'ext', body };
@@ -79,7 +74,7 @@ for (const inMpool of [false, true]) {
 		const bench = new SubmitBench();
 		bench.prove(0, DIFFERENT);
 		const wrong = misencoded(bench);
-		receive(bench, wrong, { kind: 'sub', body: wrong });
+		receiveMessage(bench, wrong);
 		restart(bench);
 		assert.ok(bench.state.messages.has(wrong.cid), 'the store opens whole');
 		bench.prove(0, DIFFERENT);

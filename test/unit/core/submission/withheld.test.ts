@@ -8,16 +8,13 @@ import { attoFil } from '../../../../src/domain/ids.ts';
 import type { Message } from '../../../../src/domain/message.ts';
 import { decided } from '../../../support/claim-bench.ts';
 import { heldOnce, messageOf, NOW, of, paramsOf, type SubmitBench, secondsOf } from '../../../support/submit-bench.ts';
+import { receiveMessage, verifyAll } from '../events.ts';
 
 /** Delivers a valid message from the other submitter. */
 function receiveRival(bench: SubmitBench, change: Partial<Message>): readonly Effect[] {
 	const rival = messageOf(bench, paramsOf(0), { gasPremium: attoFil(1n), ...change });
-	const effects = [...bench.receive('other', { kind: 'sub', body: rival }, NOW)];
-	effects.push(...bench.give({ type: 'message-checked', cid: rival.cid, verdict: 'good' }));
-	for (const { work, hash } of of(effects, 'verify')) {
-		effects.push(...bench.give({ type: 'verified', work: work.id, hash, verdict: 'good' }));
-	}
-	return effects;
+	const effects = receiveMessage(bench, rival);
+	return [...effects, ...verifyAll(bench, effects)];
 }
 
 test('a message signed before a crash is neither published nor pushed before the first sync', () => {

@@ -10,19 +10,13 @@ import { SYNC_TIMEOUT_MS } from '../../../../src/core/sync/anti-entropy.ts';
 import { buildDigest } from '../../../../src/core/sync/digest.ts';
 import { buildPull } from '../../../../src/core/sync/pull.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
-import {
-	actorId,
-	attoFil,
-	deadlineIndex,
-	epoch,
-	type Hex32,
-	hex32,
-	partitionIndex,
-} from '../../../../src/domain/ids.ts';
+import { actorId, deadlineIndex, type Hex32, hex32 } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { Story } from '../../../stories/story.ts';
 import { ClaimBench, itemOf } from '../../../support/claim-bench.ts';
 import { CoreBench, DUE_CHALLENGE, MINER } from '../../../support/core.ts';
+import { dueOf, of } from '../../../support/submit-bench.ts';
+import { showChain } from '../events.ts';
 
 /** Alpha has an announcement, a result and a message. A fresh node syncs with it. */
 function bench(keys: 'as-all' | null) {
@@ -37,42 +31,28 @@ function bench(keys: 'as-all' | null) {
 	assert.ok(alpha.state !== null);
 	const state = createState(keys === null ? { ...config, keys } : config, []);
 	let now = 1_000;
-	const give = (event: Event): readonly Effect[] => step(state, event, now).after;
+	const begun: EffectOf<'sync'>[] = [];
+	const give = (event: Event): readonly Effect[] => {
+		const { after } = step(state, event, now);
+		begun.push(...of(after, 'sync'));
+		return after;
+	};
 	/** The next exchange with alpha; null when nothing is pulled. */
 	const exchange = (full: boolean): Pull | null => {
-		give({ type: 'sync-answered', peer: alpha.id, digest: buildDigest(alpha.state as State) });
-		const asked = state.sync.active?.stage === 'pull';
-		if (!asked || pulled === null) return null;
-		const pull = pulled;
-		pulled = null;
-		for (const { envelope, raw } of answerOf(alpha.state as State, pull)) {
-			keep(give({ type: 'statement', envelope, raw: raw ?? alpha.seal(envelope), relay: alpha.id, ageMs: 0 }));
+		const [asked] = of(give({ type: 'sync-answered', peer: alpha.id, digest: buildDigest(alpha.state) }), 'pull');
+		if (asked === undefined) return null;
+		for (const { envelope, raw } of answerOf(alpha.state, asked.pull)) {
+			give({ type: 'statement', envelope, raw: raw ?? alpha.seal(envelope), relay: alpha.id, ageMs: 0 });
 		}
-		keep(give({ type: 'pulled', peer: alpha.id, ok: true, more: full }));
-		return pull;
+		give({ type: 'pulled', peer: alpha.id, ok: true, more: full });
+		return asked.pull;
 	};
-	let pulled: Pull | null = null;
-	const begun: EffectOf<'sync'>[] = [];
-	const keep = (effects: readonly Effect[]): void => {
-		for (const effect of effects) {
-			if (effect.type === 'pull') pulled = effect.pull;
-			if (effect.type === 'sync') begun.push(effect);
-		}
+	const wait = (ms: number): void => {
+		now += ms;
+		give({ type: 'tick' });
 	};
-	keep(give({ type: 'connected', peer: alpha.id }));
-	return {
-		state,
-		begun,
-		exchange: (full: boolean) => {
-			const digest = buildDigest(alpha.state as State);
-			keep(give({ type: 'sync-answered', peer: alpha.id, digest }));
-			return pulled === null ? null : exchange(full);
-		},
-		wait: (ms: number) => {
-			now += ms;
-			keep(give({ type: 'tick' }));
-		},
-	};
+	give({ type: 'connected', peer: alpha.id });
+	return { state, begun, exchange, wait };
 }
 
 function answerOf(state: State, pull: Pull): readonly Statement[] {
@@ -119,17 +99,10 @@ function crowded(): { readonly bench: CoreBench; readonly theirs: Digest } {
 	const bench = new CoreBench({ self: ['chain'], other: ['chain'] });
 	const challenges = Array.from({ length: 48 }, (_, i) => ({
 		challenge: { ...DUE_CHALLENGE, deadline: deadlineIndex(i) },
-		due: Array.from({ length: 256 }, (_, p) => ({
-			partition: partitionIndex(p),
-			sectorCount: 4,
-			sectorRoot: hex32('33'.repeat(32)),
-		})),
+		due: Array.from({ length: 256 }, (_, partition) => dueOf(partition)),
 		posted: null,
 	}));
-	const sender = { address: 'f1sender', nonce: 0, pool: [] };
-	const view = { miner: MINER, epoch: epoch(165), challenges, sender, baseFee: attoFil(1n) };
-	bench.give({ type: 'head', epoch: epoch(165) });
-	bench.give({ type: 'chain-view', view });
+	showChain(bench, 165, challenges);
 	for (const work of bench.state.partitions.values()) {
 		Object.assign(resultsOf(bench.state, work), {
 			best: { hash: work.item.id, result: { skipped: Bitfield.empty } },
@@ -202,12 +175,11 @@ test('a node learns more holdings than one pull can list, and is sent none that 
 test('unconfirmed challenges do not displace confirmed ones from the digest', () => {
 	const bench = new ClaimBench({ others: 1 });
 	const randomness = (of: number): Hex32 => hex32(`${of.toString(16).padStart(62, '0')}1b`);
-	const due = { partition: partitionIndex(0), sectorCount: 4, sectorRoot: hex32('33'.repeat(32)) };
 	const agreed = Array.from({ length: 8 }, (_, i) => itemOf(0, { randomness: randomness(i) }));
 	for (const item of agreed) bench.announce(item);
 	for (let i = 0; i <= limits.openChallenges; i++) {
 		const challenge = { ...DUE_CHALLENGE, randomness: randomness(100 + i) };
-		bench.receive('a', { kind: 'ann', body: { challenge, items: [due] } }, 165);
+		bench.receive('a', { kind: 'ann', body: { challenge, items: [dueOf(0)] } }, 165);
 	}
 	const listed = buildDigest(bench.state).challenges.map(({ key }) => key);
 	assert.equal(listed.length, limits.openChallenges);

@@ -1,8 +1,6 @@
 /** Nodes converge on the same state, whatever the order and repetition of statements. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { minerAddress } from '../../../../src/codec/chain/address.ts';
-import { encodeMinerCall } from '../../../../src/codec/chain/miner-params.ts';
 import { BODY_KINDS, type Envelope, type EnvelopeBody, sealEnvelope } from '../../../../src/codec/mesh/envelope.ts';
 import { submissionOf } from '../../../../src/codec/mesh/submission.ts';
 import { workItem } from '../../../../src/codec/mesh/work-id.ts';
@@ -22,6 +20,7 @@ import { leaseOf } from '../../../support/claim-bench.ts';
 import { CoreBench, DUE_CHALLENGE, idleRecord, MINER } from '../../../support/core.ts';
 import { runs } from '../../../support/runs.ts';
 import { fc } from '../../../support/seeded.ts';
+import { messageOf, paramsOf } from '../../../support/submit-bench.ts';
 
 const LISTENERS = ['x', 'y', 'z'] as const;
 const SPEAKERS: Readonly<Record<string, readonly Role[]>> = {
@@ -123,38 +122,12 @@ const speech: fc.Arbitrary<Speech> = fc.oneof(
 	),
 );
 
-interface Sub {
-	readonly item: (typeof items)[number];
-	readonly proof: Uint8Array;
-	readonly skipped: Bitfield;
-	readonly nonce: number;
-	readonly premium: bigint;
-}
-
 /** A message's proof is valid on only one side of the fork. */
-function submission({ item: one, proof: bytes, skipped, nonce, premium }: Sub): EnvelopeBody {
-	const { id, partition, deadline } = one;
-	const params = {
-		deadline,
-		partition,
-		skipped,
-		proofType: DUE_CHALLENGE.proofType,
-		proof: bytes,
-		commitEpoch: epoch(NOW - 1 - (items.indexOf(one) >> 1)),
-		commitRandomness: hex32('00'.repeat(32)),
-	};
-	const message = {
-		version: 0 as const,
-		to: minerAddress(MINER),
-		from: SENDER,
-		nonce,
-		value: attoFil(0n),
-		gasLimit: 1_000,
-		gasFeeCap: attoFil(1_000n),
-		gasPremium: attoFil(premium),
-		...encodeMinerCall({ kind: 'submit-post', params }),
-	};
-	return { kind: 'sub', body: submissionOf(id, { message, signatureType: 1, signature: new Uint8Array(65) }) };
+function submission({ item: one, proof: bytes, skipped, nonce, premium }): EnvelopeBody {
+	const commitEpoch = epoch(NOW - 1 - (items.indexOf(one) >> 1));
+	const params = paramsOf(one.partition, { skipped, proof: bytes, commitEpoch });
+	const { signed } = messageOf({ sender: SENDER }, params, { nonce, gasPremium: attoFil(premium) });
+	return { kind: 'sub', body: submissionOf(one.id, signed) };
 }
 
 /** A passive member that verifies everything and answers sync requests. */

@@ -1,16 +1,15 @@
 /** The content and cost of views. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { minerAddress } from '../../../../src/codec/chain/address.ts';
-import { encodeMinerCall } from '../../../../src/codec/chain/miner-params.ts';
-import { submissionOf } from '../../../../src/codec/mesh/submission.ts';
 import { resultsOf } from '../../../../src/core/proofs/index.ts';
 import { addMessage } from '../../../../src/core/submission/messages.ts';
 import { view } from '../../../../src/core/views/view.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
-import { attoFil, epoch, hex32, partitionIndex } from '../../../../src/domain/ids.ts';
+import { hex32 } from '../../../../src/domain/ids.ts';
 import type { Role } from '../../../../src/domain/roster.ts';
 import { CoreBench, DUE_CHALLENGE as challenge, MINER } from '../../../support/core.ts';
+import { dueOf, messageOf, paramsOf } from '../../../support/submit-bench.ts';
+import { showChain } from '../events.ts';
 
 const PROOF = {
 	statement: { envelope: { from: '12Coreother' } },
@@ -21,41 +20,12 @@ const PROOF = {
 /** A chain node with one message for each due partition. */
 function benchWith(partitions: number, self: readonly Role[] = ['chain', 'submitter']): CoreBench {
 	const bench = new CoreBench({ self });
-	const due = Array.from({ length: partitions }, (_, partition) => ({
-		partition: partitionIndex(partition),
-		sectorCount: 4,
-		sectorRoot: hex32('33'.repeat(32)),
-	}));
-	const at = epoch(challenge.open);
-	const from = bench.state.roster.roster.miners[0]?.sender ?? '';
-	bench.give({ type: 'head', epoch: at });
-	bench.give({
-		type: 'chain-view',
-		view: {
-			miner: MINER,
-			epoch: at,
-			challenges: [{ challenge, due, posted: Bitfield.empty }],
-			sender: { address: from, nonce: 0, pool: [] },
-			baseFee: attoFil(100n),
-		},
-	});
+	const due = Array.from({ length: partitions }, (_, partition) => dueOf(partition));
+	showChain(bench, challenge.open, [{ challenge, due, posted: Bitfield.empty }]);
+	const [{ sender }] = bench.state.roster.roster.miners;
 	for (const work of bench.state.partitions.values()) {
-		const { deadline, partition, proofType } = work.item;
-		const params = { deadline, partition, skipped: Bitfield.empty, proofType, proof: new Uint8Array(192) };
-		const commit = { commitEpoch: at, commitRandomness: hex32('00'.repeat(32)) };
-		const message = {
-			version: 0 as const,
-			to: minerAddress(MINER),
-			from,
-			nonce: partition,
-			value: attoFil(0n),
-			gasLimit: 1,
-			gasFeeCap: attoFil(1n),
-			gasPremium: attoFil(1n),
-			...encodeMinerCall({ kind: 'submit-post', params: { ...params, ...commit } }),
-		};
-		const signed = { message, signatureType: 1 as const, signature: new Uint8Array(65) };
-		addMessage(bench.state, work, submissionOf(work.item.id, signed));
+		const { partition } = work.item;
+		addMessage(bench.state, work, messageOf({ sender }, paramsOf(partition), { nonce: partition }));
 	}
 	return bench;
 }

@@ -1,8 +1,8 @@
 /** A fault passes inside the window. What the prover remembers of it must not cost a partition. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { ClaimBench, itemOf } from '../../../../support/claim-bench.ts';
+import { gatherAll } from '../../events.ts';
 
 const EPOCH_MS = 30_000;
 const FULL_CARD = { device: { reason: 'out of memory' } };
@@ -14,14 +14,7 @@ function start(on: ClaimBench, { id } = item) {
 		for (const name of on.others) on.beacon(name);
 		on.second();
 	}
-	const effects = on.give({
-		type: 'gathered',
-		work: id,
-		peer: on.id('self'),
-		ok: Bitfield.of([0, 1, 2, 3]),
-		failed: [],
-	});
-	return effects.find(({ type }) => type === 'prove');
+	return gatherAll(on, { id }).find(({ type }) => type === 'prove');
 }
 
 const fail = (on: ClaimBench, fields = {}) =>

@@ -1,13 +1,14 @@
 /** Who claims a partition, and when. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Effect, EffectOf } from '../../../../../src/core/api.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { deadlineIndex, epoch, hex32, type WorkId } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import type { WorkItem } from '../../../../../src/domain/work.ts';
 import { ClaimBench, decided, itemOf, leaseOf, OTHERS } from '../../../../support/claim-bench.ts';
 import { CoreBench, DUE_CHALLENGE, idleRecord, OTHER_MINER } from '../../../../support/core.ts';
+import { of } from '../../../../support/submit-bench.ts';
+import { firstOf, gatherAll } from '../../events.ts';
 
 test('the first in rank claims at once, and rank r among the free provers waits r steps', () => {
 	for (const rank of [0, 1, 3]) {
@@ -141,9 +142,7 @@ test('a joining node claims nothing until its first sync completes or times out'
 		const held = bench.give({ type: 'manifest-held', root: sectorRoot, sectors: Bitfield.of([0, 1, 2, 3]) });
 		effects.push(...held, ...bench.second(), ...bench.second(), ...bench.second());
 		assert.deepEqual(decided(effects, 'claim'), []);
-		const [sync] = effects.flatMap((effect) => (effect.type === 'sync' ? [effect] : []));
-		assert.ok(sync !== undefined, 'it asks the first peer for what it knows');
-		return { bench, sync };
+		return { bench, sync: firstOf(effects, 'sync') };
 	};
 	const { bench, sync } = joined();
 	// The peer has nothing new, so its digest completes the exchange.
@@ -195,8 +194,7 @@ test('two tombstones prevent a claim but do not cancel a running proof', () => {
 		return ['a', 'b'].flatMap((name) => bench.receive(name, { kind: 'tomb', body }, 165));
 	};
 	assert.equal(decided(bench.announce(running), 'claim').length, 1);
-	const ok = Bitfield.of([0, 1, 2, 3]);
-	bench.give({ type: 'gathered', work: running.id, peer: bench.id('self'), ok, failed: [] });
+	gatherAll(bench, running);
 	bench.second();
 	assert.equal(bench.state.jobs.get(running.id)?.phase, 'prove');
 	assert.deepEqual(decided([...bury(running.id), ...bench.second()], 'release'), []);
@@ -232,9 +230,7 @@ test('the spool is kept if the checker died, and dropped if the file failed', ()
 		const bench = new ClaimBench();
 		const item = itemOf(0);
 		bench.announce(item);
-		const stops = bench
-			.give({ type: 'gather-lost', work: item.id, code })
-			.filter((effect): effect is EffectOf<'gather-stop'> => effect.type === 'gather-stop');
+		const stops = of(bench.give({ type: 'gather-lost', work: item.id, code }), 'gather-stop');
 		assert.deepEqual(
 			stops.map((stop) => stop.keep),
 			[keep],
@@ -268,23 +264,15 @@ test('an earlier close displaces a queued job, and past the point of no return a
 		const proven = itemOf(1, { close: epoch(260) });
 		const ahead = itemOf(2, { close: epoch(260) });
 		const urgent = itemOf(0);
-		const gather = (item: WorkItem): readonly Effect[] =>
-			bench.give({
-				type: 'gathered',
-				work: item.id,
-				peer: bench.id('self'),
-				ok: Bitfield.of([0, 1, 2, 3]),
-				failed: [],
-			});
 		bench.announce(proven);
-		gather(proven);
+		gatherAll(bench, proven);
 		bench.announce(ahead);
 		bench.msUntil('claim', 10_000);
 		assert.deepEqual([...bench.state.jobs.keys()].sort(), [proven.id, ahead.id].sort());
 		bench.announce(urgent);
 		bench.msUntil('claim', 10_000);
 		assert.deepEqual([...bench.state.jobs.keys()].sort(), [proven.id, urgent.id].sort());
-		assert.deepEqual(decided([...gather(urgent), ...bench.second()], 'release'), [], 'there is time');
+		assert.deepEqual(decided([...gatherAll(bench, urgent), ...bench.second()], 'release'), [], 'there is time');
 		bench.give({ type: 'prove-progress', work: proven.id, slot: 'slot0', phase: 'prove', permille: 1 });
 		bench.now += provedMs;
 		const body = idleRecord({ chain: true, slots: 0 });
@@ -300,7 +288,7 @@ function busyWith(bench: ClaimBench, later: readonly WorkItem[]): void {
 	for (const item of later) {
 		bench.announce(item);
 		if (!bench.state.jobs.has(item.id)) bench.msUntil('claim', 20_000);
-		bench.give({ type: 'gathered', work: item.id, peer: bench.id('self'), ok: Bitfield.of([0, 1, 2, 3]), failed: [] });
+		gatherAll(bench, item);
 	}
 }
 

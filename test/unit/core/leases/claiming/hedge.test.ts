@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Lease } from '../../../../../src/codec/mesh/lease.ts';
 import { SPLIT_MS } from '../../../../../src/core/leases/peers/copies.ts';
-import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { actorId, epoch, hex32 } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import type { WorkItem } from '../../../../../src/domain/work.ts';
 import { ClaimBench, decided, itemOf, leaseOf, OTHERS, slotFor } from '../../../../support/claim-bench.ts';
 import { idleRecord, MINER, OTHER_MINER } from '../../../../support/core.ts';
+import { gatherAll } from '../../events.ts';
 
 /** The default estimate for a small proof. */
 const P95_MS = 10_000;
@@ -157,8 +157,7 @@ test('no backup is queued for a slot that is busy with a job that could run else
 	for (let i = 0; i < 2; i++) {
 		const item = bench.itemOfRank(0, { miner: OTHER_MINER });
 		bench.announce(item);
-		const ok = Bitfield.of([0, 1, 2, 3]);
-		bench.give({ type: 'gathered', work: item.id, peer: bench.id('self'), ok, failed: [] });
+		gatherAll(bench, item);
 	}
 	assert.equal(bench.state.slots.busy.size, 2);
 	assert.equal(bench.msUntil('hedge', 60_000, held(bench, itemOf(0))), null);
@@ -181,11 +180,8 @@ test('of two partitions that need a backup, the one that closes first gets the i
 	for (const first of [0, 1]) {
 		const bench = new ClaimBench({ others: 1 });
 		const items = [0, 1].map((partition) => itemOf(partition, { close: epoch(partition === first ? 240 : 300) }));
-		const renew = (): void =>
-			void bench.beacon(
-				'p',
-				items.map((item) => leaseOf(item)),
-			);
+		const leases = items.map((item) => leaseOf(item));
+		const renew = () => bench.beacon('p', leases);
 		renew();
 		for (const item of items) bench.announce(item);
 		assert.ok(bench.msUntil('hedge', 60_000, renew) !== null);
@@ -248,11 +244,8 @@ test('leases across a split are hedged at the latest start', () => {
 	const held = [0, 1, 2, 3, 4].map((i) => itemOf(1_000 + i));
 	const beacon = (): void => {
 		for (const [i, name] of rest.entries()) {
-			const leases = held.filter((_, k) => k % rest.length === i);
-			bench.beacon(
-				name,
-				leases.map((known) => leaseOf(known)),
-			);
+			const leases = held.filter((_, k) => k % rest.length === i).map((known) => leaseOf(known));
+			bench.beacon(name, leases);
 		}
 	};
 	beacon();
@@ -306,7 +299,7 @@ function copying(bench: ClaimBench, more: () => void = () => undefined) {
 	renew();
 	bench.announce(item);
 	bench.msUntil('hedge', 20_000, renew);
-	bench.give({ type: 'gathered', work: item.id, peer: bench.id('self'), ok: Bitfield.of([0, 1, 2, 3]), failed: [] });
+	gatherAll(bench, item);
 	bench.second();
 	assert.equal(bench.state.jobs.get(item.id)?.phase, 'prove');
 	renew();

@@ -1,35 +1,26 @@
 /** How many partitions a busy node queues, and which peers it counts on. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { workItem } from '../../../../../src/codec/mesh/work-id.ts';
 import type { Partition } from '../../../../../src/core/deadlines/index.ts';
 import { canProve } from '../../../../../src/core/leases/claiming/capacity.ts';
 import { claimDelayMs, currentLoad } from '../../../../../src/core/leases/index.ts';
 import { createJob } from '../../../../../src/core/leases/jobs.ts';
 import { neededMs } from '../../../../../src/core/leases/planning/load.ts';
 import { claimOf } from '../../../../../src/core/leases/state.ts';
-import { epoch } from '../../../../../src/domain/ids.ts';
 import type { PoStProofType } from '../../../../../src/domain/proof.ts';
-import { CoreBench, DUE_CHALLENGE as challenge, idleRecord, MINER } from '../../../../support/core.ts';
-import { dueOf } from '../../../../support/submit-bench.ts';
+import { CoreBench, DUE_CHALLENGE as challenge, idleRecord } from '../../../../support/core.ts';
+import { dueOf, workIn } from '../../../../support/submit-bench.ts';
+import { showChain } from '../../events.ts';
 
 const NOW = challenge.challenge + 5;
-const idOf = (partition: number) => workItem('corenet', challenge, dueOf(partition)).id;
 
 /** Two synced provers and five partitions. Nobody stores a sector. */
 function provers(): { readonly bench: CoreBench; readonly works: readonly Partition[] } {
 	const bench = new CoreBench({ self: ['prover', 'chain'], other: ['prover'] });
 	for (let i = 0; i < 24; i++) bench.second();
-	bench.give({ type: 'head', epoch: epoch(NOW) });
 	const due = [0, 1, 2, 3, 4].map(dueOf);
-	const sender = { address: 'f1sender', nonce: 0, pool: [] };
-	const challenges = [{ challenge, due, posted: null }];
-	bench.give({
-		type: 'chain-view',
-		view: { miner: MINER, epoch: epoch(NOW), challenges, sender, baseFee: 1n as never },
-	});
-	const works = due.map(({ partition }) => bench.state.partitions.get(idOf(partition)));
-	return { bench, works: works.filter((work) => work !== undefined) };
+	showChain(bench, NOW, [{ challenge, due, posted: null }]);
+	return { bench, works: due.map(({ partition }) => workIn(bench, partition)) };
 }
 
 test('a peer with estimates only for other proof types is neither waited for nor counted', () => {

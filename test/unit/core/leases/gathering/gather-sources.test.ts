@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
-import { attoFil, epoch, hex32, partitionIndex, sectorNumber } from '../../../../../src/domain/ids.ts';
+import { epoch, hex32, partitionIndex, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { CoreBench, DUE_CHALLENGE as challenge, MINER } from '../../../../support/core.ts';
+import { showView } from '../../events.ts';
 
 const LATE = challenge.close - limits.marginEpochs;
 const EARLY = challenge.challenge + 1;
@@ -42,12 +43,7 @@ function gather({
 	}
 	if (found.length > 0) bench.give({ type: 'holders-found', miner: MINER, peers: found.map((name) => bench.id(name)) });
 	const due = { partition: partitionIndex(0), sectorCount: SECTORS.length, sectorRoot: hex32('33'.repeat(32)) };
-	const challenges = [{ challenge, due: [due], posted: null }];
-	const sender = { address: 'f1sender', nonce: 0, pool: [] };
-	bench.give({
-		type: 'chain-view',
-		view: { miner: MINER, epoch: epoch(at), challenges, sender, baseFee: attoFil(1n) },
-	});
+	showView(bench, at, [{ challenge, due: [due], posted: null }]);
 	const effects = [...bench.give({ type: 'manifest-held', root: due.sectorRoot, sectors: Bitfield.of(SECTORS) })];
 	const asked: string[] = [];
 	const ways: string[] = [];

@@ -2,13 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodePages } from '../../../../../src/codec/mesh/holdings-page.ts';
-import { resultHash, workItem } from '../../../../../src/codec/mesh/work-id.ts';
+import { workItem } from '../../../../../src/codec/mesh/work-id.ts';
 import type { Effect, SectorFault } from '../../../../../src/core/api.ts';
 import { GATHER_HOLDER_MS } from '../../../../../src/core/leases/gathering/skip-sectors.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { epoch, hex32, partitionIndex, sectorNumber, workIdOf } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { CoreBench, DUE_CHALLENGE as challenge, idleRecord, MINER } from '../../../../support/core.ts';
+import { receiveResult, resultOf, showChain, showView } from '../../events.ts';
 
 const due = { partition: partitionIndex(0), sectorCount: 4, sectorRoot: hex32('33'.repeat(32)) };
 const work = workItem('corenet', challenge, due);
@@ -20,19 +21,8 @@ const IN_LINE_MS = (limits.marginEpochs * 30_000) / 2;
 function halfGathered(quick: readonly number[] = [1, 2]): CoreBench {
 	const bench = new CoreBench({ self: ['prover', 'chain'], quick: ['storage'], slow: ['storage'] });
 	for (let i = 0; i < 24; i++) bench.second();
-	bench.give({ type: 'head', epoch: epoch(LATE) });
-	const view = {
-		miner: MINER,
-		epoch: epoch(LATE),
-		challenges: [{ challenge, due: [due], posted: null }],
-		sender: { address: 'f1sender', nonce: 0, pool: [] },
-		baseFee: 100n as never,
-	};
-	bench.give({ type: 'chain-view', view });
-	for (const [name, sectors] of [
-		['quick', quick],
-		['slow', [3, 4]],
-	] as const) {
+	showChain(bench, LATE, [{ challenge, due: [due], posted: null }]);
+	for (const [name, sectors] of Object.entries({ quick, slow: [3, 4] })) {
 		bench.receive(name, { kind: 'hold', body: { miner: MINER, sectors: Bitfield.of(sectors) } }, LATE);
 		bench.give({ type: 'connected', peer: bench.id(name) });
 	}
@@ -151,14 +141,7 @@ test('a holder that has not connected yet is waited for, even if a connected one
 test('a gather is released when a reorg replaces its challenge', () => {
 	const bench = halfGathered();
 	const other = { ...challenge, randomness: hex32(`${'44'.repeat(31)}04`) };
-	const view = {
-		miner: MINER,
-		epoch: epoch(LATE),
-		challenges: [{ challenge: other, due: [due], posted: null }],
-		sender: { address: 'f1sender', nonce: 0, pool: [] },
-		baseFee: 100n as never,
-	};
-	const effects = [...bench.give({ type: 'chain-view', view }), ...bench.second()];
+	const effects = [...showView(bench, LATE, [{ challenge: other, due: [due], posted: null }]), ...bench.second()];
 	assert.equal(bench.state.jobs.has(work.id), false);
 	assert.ok(effects.some((effect) => effect.type === 'decision' && effect.decision.reason === 'not-due'));
 });
@@ -201,10 +184,7 @@ function nineHolders(): CoreBench {
 		bench.receive(name, { kind: 'hold', body: { miner: MINER, sectors } }, challenge.challenge + 1);
 		bench.give({ type: 'connected', peer: bench.id(name) });
 	}
-	const sender = { address: 'f1sender', nonce: 0, pool: [] };
-	const due = { partition: partitionIndex(0), sectorCount: names.length, sectorRoot: hex32('33'.repeat(32)) };
-	const view = { miner: MINER, epoch: epoch(challenge.challenge + 1), sender, baseFee: 100n as never };
-	bench.give({ type: 'chain-view', view: { ...view, challenges: [{ challenge, due: [due], posted: null }] } });
+	showView(bench, challenge.challenge + 1, [{ challenge, due: [{ ...due, sectorCount: names.length }], posted: null }]);
 	bench.give({ type: 'manifest-held', root: due.sectorRoot, sectors: Bitfield.of(names.map((_, i) => i)) });
 	return bench;
 }
@@ -245,15 +225,9 @@ class SparseBench extends CoreBench {
 		super({ self: ['prover', 'chain'], near: storage, far: storage, ...Object.fromEntries(idle) });
 		for (let i = 0; i < 24; i++) this.second();
 		this.see(challenge.challenge + 1);
-		for (const [name, sectors] of [
-			['near', [1, 2, 3]],
-			['far', [4]],
-		] as const) {
-			this.receive(
-				name,
-				{ kind: 'hold', body: { miner: MINER, sectors: Bitfield.of(sectors) } },
-				challenge.challenge + 1,
-			);
+		for (const [name, sectors] of Object.entries({ near: [1, 2, 3], far: [4] })) {
+			const body = { miner: MINER, sectors: Bitfield.of(sectors) };
+			this.receive(name, { kind: 'hold', body }, challenge.challenge + 1);
 		}
 		this.give({ type: 'connected', peer: this.id('near') });
 	}
@@ -261,13 +235,7 @@ class SparseBench extends CoreBench {
 	/** Advances to an epoch in which both holders send a record. */
 	see(at: number): readonly Effect[] {
 		for (const name of ['near', 'far']) this.receive(name, { kind: 'rec', body: idleRecord() }, at);
-		const sender = { address: 'f1sender', nonce: 0, pool: [] };
-		const posted = at < challenge.open ? null : Bitfield.empty;
-		const view = { miner: MINER, epoch: epoch(at), sender, baseFee: 100n as never };
-		return [
-			...this.give({ type: 'head', epoch: epoch(at) }),
-			...this.give({ type: 'chain-view', view: { ...view, challenges: [{ challenge, due: [due], posted }] } }),
-		];
+		return showChain(this, at, [{ challenge, due: [due], posted: at < challenge.open ? null : Bitfield.empty }]);
 	}
 }
 
@@ -308,22 +276,11 @@ test('a holder that keeps closing its connections does not delay the proof until
 });
 
 function showPosted(bench: CoreBench, posted: readonly number[]): void {
-	const challenges = [{ challenge, due: [due], posted: Bitfield.of(posted) }];
-	const sender = { address: 'f1sender', nonce: 0, pool: [] };
-	bench.give({
-		type: 'chain-view',
-		view: { miner: MINER, epoch: epoch(LATE), challenges, sender, baseFee: 100n as never },
-	});
-}
-
-function receiveProof(bench: CoreBench): void {
-	const body = { work: work.id, proof: new Uint8Array(192), skipped: Bitfield.empty, refusals: [], proveMs: 1 };
-	bench.receive('other', { kind: 'res', body }, LATE);
-	bench.give({ type: 'verified', work: work.id, hash: resultHash(body.proof, body.skipped), verdict: 'good' });
+	showView(bench, LATE, [{ challenge, due: [due], posted: Bitfield.of(posted) }]);
 }
 
 for (const [cause, happen] of [
-	['a verified proof arrives', receiveProof],
+	['a verified proof arrives', (bench: CoreBench) => receiveResult(bench, 'other', resultOf(work.id), LATE)],
 	['the chain shows the partition as posted', (bench: CoreBench) => showPosted(bench, [0])],
 ] as const) {
 	test(`nothing-left-to-prove clears when ${cause}`, () => {

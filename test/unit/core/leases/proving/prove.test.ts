@@ -2,33 +2,29 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Effect, EffectOf } from '../../../../../src/core/api.ts';
-import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { ClaimBench, decided, itemOf, leaseOf } from '../../../../support/claim-bench.ts';
+import { of, secondsOf } from '../../../../support/submit-bench.ts';
+import { gatherAll } from '../../events.ts';
 
 const item = itemOf(0);
-const all = Bitfield.of([0, 1, 2, 3]);
 const P95_MS = 60_000;
-
-function proofs(effects: readonly Effect[]): readonly EffectOf<'prove'>[] {
-	return effects.flatMap((effect) => (effect.type === 'prove' ? [effect] : []));
-}
 
 /** Claims and gathers the partition, and returns the effects. */
 function begin(bench: ClaimBench): EffectOf<'prove'> {
 	for (let i = 0; i < 600; i++) {
-		const effects = [
-			...bench.second(),
-			...bench.give({ type: 'gathered', work: item.id, peer: bench.id('self'), ok: all, failed: [] }),
-			...bench.second(),
-		];
-		const [proof] = proofs(effects);
+		const [proof] = of([...bench.second(), ...gatherAll(bench, item), ...bench.second()], 'prove');
 		if (proof !== undefined) return proof;
 	}
 	throw new Error('no proof was begun');
 }
 
-function seconds(bench: ClaimBench, count: number): readonly Effect[] {
-	return Array.from({ length: count }, () => bench.second()).flat();
+/** Begins a proof, ends it with these fields, and gives the verifier's verdict. */
+function prove(bench: ClaimBench, fields: object, verdict = 'good'): void {
+	const { slot } = begin(bench);
+	bench.give({ type: 'proved', work: item.id, slot, proof: new Uint8Array(192), ...fields });
+	const hash = bench.state.jobs.get(item.id)?.hash;
+	assert.ok(hash);
+	bench.give({ type: 'verified', work: item.id, hash, verdict });
 }
 
 function measured(bench: ClaimBench): void {
@@ -70,7 +66,7 @@ test('when a slot goes out of service, its queued job is released and a running 
 		[[ahead.id, 'no-slot']],
 	);
 	assert.deepEqual(bench.state.jobs.keys(), [item.id]);
-	assert.deepEqual(decided(seconds(bench, 10), 'claim'), []);
+	assert.deepEqual(decided(secondsOf(bench, 10), 'claim'), []);
 });
 
 test('a hung proof is released, and the next attempt counts it', () => {
@@ -129,11 +125,7 @@ test('the duration of an invalid proof is not learned', () => {
 		['bad', 1],
 		['good', 2],
 	] as const) {
-		const { slot } = begin(bench);
-		bench.give({ type: 'proved', work: item.id, slot, proof: new Uint8Array(192), proveMs: 1 });
-		const hash = bench.state.jobs.get(item.id)?.hash;
-		assert.ok(hash);
-		bench.give({ type: 'verified', work: item.id, hash, verdict });
+		prove(bench, { proveMs: 1 }, verdict);
 		assert.equal(bench.state.durations.get(item.proofType)?.known.length, known);
 	}
 });
@@ -141,12 +133,7 @@ test('the duration of an invalid proof is not learned', () => {
 test('a duration that includes a failed attempt is not learned', () => {
 	const bench = new ClaimBench();
 	bench.announce(item);
-	const { slot } = begin(bench);
-	const proof = new Uint8Array(192);
-	bench.give({ type: 'proved', work: item.id, slot, proof, proveMs: 3 * P95_MS, untimed: true });
-	const hash = bench.state.jobs.get(item.id)?.hash;
-	assert.ok(hash);
-	bench.give({ type: 'verified', work: item.id, hash, verdict: 'good' });
+	prove(bench, { proveMs: 3 * P95_MS, untimed: true });
 	assert.equal(bench.state.durations.get(item.proofType), undefined);
 });
 
@@ -154,12 +141,7 @@ test('the first proof after a fallback resets the learned durations', () => {
 	const bench = new ClaimBench();
 	measured(bench);
 	bench.announce(item);
-	const { slot } = begin(bench);
-	const proof = new Uint8Array(192);
-	bench.give({ type: 'proved', work: item.id, slot, proof, proveMs: 3 * P95_MS, engineChanged: true });
-	const hash = bench.state.jobs.get(item.id)?.hash;
-	assert.ok(hash);
-	bench.give({ type: 'verified', work: item.id, hash, verdict: 'good' });
+	prove(bench, { proveMs: 3 * P95_MS, engineChanged: true });
 	const known = bench.state.durations.get(item.proofType)?.known ?? [];
 	assert.equal(known.length, 1);
 	assert.ok((known[0] ?? 0) >= 3 * P95_MS);

@@ -6,7 +6,7 @@ import { shortHash } from '../../../../../src/codec/mesh/work-id.ts';
 import type { Effect, EffectOf, PoolMessage } from '../../../../../src/core/api.ts';
 import { leastPremiumAt } from '../../../../../src/core/submission/fees/fee-policy.ts';
 import { buildRecord } from '../../../../../src/core/sync/heartbeat.ts';
-import { attoFil, deadlineIndex, epoch, hex32 } from '../../../../../src/domain/ids.ts';
+import { attoFil, deadlineIndex } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import type { Message } from '../../../../../src/domain/message.ts';
 import { DUE_CHALLENGE as challenge, idleRecord } from '../../../../support/core.ts';
@@ -21,6 +21,7 @@ import {
 	signedOnce,
 	workOf,
 } from '../../../../support/submit-bench.ts';
+import { firstOf, receiveMessage, verifyAll } from '../../events.ts';
 
 test('the next nonce waits until a peer or the mpool has the last message, or an epoch has passed', () => {
 	const waits = signedOnce();
@@ -52,8 +53,7 @@ test('the next nonce waits until every submitter on turn has stored the last mes
 	bench.receiveEpoch(0, NOW);
 	bench.prove(0);
 	bench.prove(1);
-	const [prepare] = of(bench.see(NOW), 'prepare');
-	assert.ok(prepare !== undefined);
+	const prepare = firstOf(bench.see(NOW), 'prepare');
 	bench.see(NOW + limits.turnEpochs);
 	const { submission } = bench.sign(prepare);
 	assert.deepEqual(of([...bench.tell([submission]), ...bench.give({ type: 'tick' })], 'prepare'), []);
@@ -79,8 +79,7 @@ test('the next nonce does not wait in the last epochs or without connections', (
 		const bench = new SubmitBench();
 		bench.prove(0);
 		bench.prove(1);
-		const [prepare] = of(bench.see(at), 'prepare');
-		assert.ok(prepare !== undefined);
+		const prepare = firstOf(bench.see(at), 'prepare');
 		const { effects } = bench.sign(prepare);
 		return of([...effects, ...bench.give({ type: 'tick' })], 'prepare').length;
 	};
@@ -93,12 +92,7 @@ test('the next nonce does not wait in the last epochs or without connections', (
 test('a gap is left for an upcoming message, or else filled by signing a blocked proof again', () => {
 	for (const proven of [true, false]) {
 		const bench = new SubmitBench();
-		const behind = messageOf(bench, paramsOf(1), { nonce: 1 });
-		bench.receive('other', { kind: 'sub', body: behind }, challenge.open);
-		const checked = [...bench.give({ type: 'message-checked', cid: behind.cid, verdict: 'good' }), ...bench.second()];
-		for (const { work, hash } of of(checked, 'verify')) {
-			bench.give({ type: 'verified', work: work.id, hash, verdict: 'good' });
-		}
+		const behind = heardAt(bench, 1);
 		const signs: EffectOf<'sign'>[] = [];
 		for (let at = challenge.open + 1; at <= NOW; at++) {
 			const effects = [...bench.see(at, { pool: [behind] }), ...bench.second()];
@@ -117,8 +111,7 @@ test('a stuck external message is replaced near the close, and not before', () =
 	const bench = new SubmitBench();
 	bench.prove(0);
 	const foreign = { ...messageOf(bench, paramsOf(1), { to: bench.sender, gasPremium: attoFil(400n) }), call: null };
-	const [prepare] = of(bench.see(NOW, { pool: [foreign] }), 'prepare');
-	assert.ok(prepare !== undefined);
+	const prepare = firstOf(bench.see(NOW, { pool: [foreign] }), 'prepare');
 	const { submission } = bench.sign(prepare);
 	assert.equal(submission.signed.message.nonce, 1);
 	const hurry = challenge.close - limits.hurryEpochs;
@@ -134,8 +127,7 @@ test('a mesh message under validation keeps its nonce, even near the close', () 
 	const bench = new SubmitBench();
 	bench.prove(1);
 	const unjudged = messageOf(bench, paramsOf(0, { proof: new Uint8Array(192).fill(99) }));
-	const [prepare] = of(bench.see(NOW, { pool: [unjudged] }), 'prepare');
-	assert.ok(prepare !== undefined);
+	const prepare = firstOf(bench.see(NOW, { pool: [unjudged] }), 'prepare');
 	const { submission } = bench.sign(prepare);
 	for (let at = NOW + 1; at < challenge.close; at++) {
 		assert.deepEqual(of([...bench.see(at, { pool: [unjudged, submission] }), ...bench.second()], 'sign'), []);
@@ -145,8 +137,7 @@ test('a mesh message under validation keeps its nonce, even near the close', () 
 test('a replacement that the wallet refuses is retried after two epochs', () => {
 	const bench = new SubmitBench();
 	bench.prove(0);
-	const [prepare] = of(bench.see(NOW), 'prepare');
-	assert.ok(prepare !== undefined);
+	const prepare = firstOf(bench.see(NOW), 'prepare');
 	const { submission } = bench.sign(prepare);
 	bench.give({ type: 'pushed', cid: submission.cid, code: null });
 	const { message } = submission.signed;
@@ -167,13 +158,9 @@ function signedIn(bench: SubmitBench, seen: readonly Effect[]): readonly Submiss
 		const next: Effect[] = [];
 		for (const prepare of of(effects, 'prepare')) next.push(...bench.give(preparedFor(prepare)));
 		for (const { cid } of of(effects, 'push')) next.push(...bench.give({ type: 'pushed', cid, code: null }));
-		for (const {
-			call: { params },
-			nonce,
-			gas,
-		} of of(effects, 'sign')) {
+		for (const { call, nonce, gas } of of(effects, 'sign')) {
 			const change = { nonce, gasFeeCap: gas.feeCap, gasPremium: gas.premium };
-			const submission = messageOf(bench, params, change);
+			const submission = messageOf(bench, call.params, change);
 			signed.push(submission);
 			next.push(...bench.give({ type: 'signed', submission }));
 		}
@@ -185,11 +172,7 @@ function signedIn(bench: SubmitBench, seen: readonly Effect[]): readonly Submiss
 /** Delivers a peer's valid message for the second partition. */
 function heardAt(bench: SubmitBench, nonce: number, change: Partial<Message> = {}): Submission {
 	const submission = messageOf(bench, paramsOf(1), { nonce, ...change });
-	bench.receive('other', { kind: 'sub', body: submission }, challenge.open);
-	const checked = bench.give({ type: 'message-checked', cid: submission.cid, verdict: 'good' });
-	for (const { work, hash } of of([...checked, ...bench.second()], 'verify')) {
-		bench.give({ type: 'verified', work: work.id, hash, verdict: 'good' });
-	}
+	verifyAll(bench, [...receiveMessage(bench, submission, challenge.open), ...bench.second()]);
 	return submission;
 }
 
@@ -262,8 +245,7 @@ for (const [what, failed] of [
 	test(`a message that could not be ${what} is retried at the next local head, whatever epoch peers report`, () => {
 		const bench = new SubmitBench();
 		bench.prove(0);
-		const [prepare] = of(bench.see(NOW), 'prepare');
-		assert.ok(prepare !== undefined);
+		const prepare = firstOf(bench.see(NOW), 'prepare');
 		const submission = what === 'pushed' ? bench.sign(prepare).submission : undefined;
 		for (let ms = 0; ms <= limits.rankMs; ms += 1_000) bench.second();
 		bench.receiveEpoch(0, challenge.close + 50);
@@ -278,12 +260,8 @@ test('an unknown message for a closed deadline is replaced with a higher premium
 	bench.prove(0);
 	const old = messageOf(bench, paramsOf(0, { deadline: deadlineIndex(2) }), { gasPremium: attoFil(1_000n) });
 	const pool = [{ ...old, call: old.call }] as readonly PoolMessage[];
-	const [prepare] = of(bench.see(NOW, { pool }), 'prepare');
-	assert.ok(prepare !== undefined);
-	const gas = { limit: 1_000, feeCap: attoFil(1_000n), premium: attoFil(100n) };
-	const at = { epoch: epoch(NOW), commitEpoch: epoch(NOW - 1), commitRandomness: hex32('00'.repeat(32)) };
-	const chain = { randomness: prepare.work.randomness, posted: false, pool: [], nextNonce: 0, gas };
-	const [sign] = of(bench.give({ type: 'prepared', work: prepare.work.id, ...at, ...chain }), 'sign');
+	const prepare = firstOf(bench.see(NOW, { pool }), 'prepare');
+	const [sign] = of(bench.give(preparedFor(prepare)), 'sign');
 	assert.equal(sign?.nonce, 0);
 	assert.ok((sign?.gas.premium ?? 0n) >= 1_250n, 'else no pool takes it');
 });

@@ -1,24 +1,18 @@
 /** When a partition counts as missed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { minerAddress } from '../../../../../src/codec/chain/address.ts';
-import { encodeMinerCall } from '../../../../../src/codec/chain/miner-params.ts';
-import { type Submission, submissionOf } from '../../../../../src/codec/mesh/submission.ts';
-import { workItem } from '../../../../../src/codec/mesh/work-id.ts';
+import type { Submission } from '../../../../../src/codec/mesh/submission.ts';
 import type { Effect, Event } from '../../../../../src/core/api.ts';
 import { view } from '../../../../../src/core/views/view.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
-import { attoFil, epoch, hex32, partitionIndex } from '../../../../../src/domain/ids.ts';
+import { epoch } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import type { Role } from '../../../../../src/domain/roster.ts';
-import { CoreBench, DUE_CHALLENGE as challenge, MINER } from '../../../../support/core.ts';
+import { CoreBench, DUE_CHALLENGE as challenge } from '../../../../support/core.ts';
+import { dueOf, messageOf, paramsOf } from '../../../../support/submit-bench.ts';
+import { showChain } from '../../events.ts';
 
-const due = [0, 1].map((partition) => ({
-	partition: partitionIndex(partition),
-	sectorCount: 4,
-	sectorRoot: hex32('33'.repeat(32)),
-}));
-const [first] = due.map((partition) => workItem('corenet', challenge, partition).id);
+const due = [0, 1].map(dueOf);
 const JUDGED = challenge.close + limits.confirmationEpochs;
 
 class MissBench extends CoreBench {
@@ -39,18 +33,7 @@ class MissBench extends CoreBench {
 	/** Delivers a local view, which includes the deadline until it closes. */
 	see(at: number, posted: readonly number[] = []): readonly Effect[] {
 		const seen = { challenge, due, posted: at < challenge.open ? null : Bitfield.of(posted) };
-		const view = {
-			miner: MINER,
-			epoch: epoch(at),
-			challenges: at < challenge.close ? [seen] : [],
-			sender: { address: this.sender, nonce: 0, pool: [] },
-			baseFee: attoFil(100n),
-		};
-		return [
-			...this.give({ type: 'head', epoch: epoch(at) }),
-			...this.give({ type: 'chain-view', view }),
-			...this.second(),
-		];
+		return [...showChain(this, at, at < challenge.close ? [seen] : []), ...this.second()];
 	}
 
 	get sender(): string {
@@ -68,28 +51,7 @@ class MissBench extends CoreBench {
 
 	/** A peer publishes a message for the first partition. */
 	tell(): Submission {
-		const commit = { commitEpoch: challenge.open, commitRandomness: hex32('00'.repeat(32)) };
-		const params = {
-			deadline: challenge.deadline,
-			partition: partitionIndex(0),
-			skipped: Bitfield.empty,
-			proofType: 10,
-			proof: new Uint8Array(192),
-			...commit,
-		} as const;
-		const message = {
-			version: 0,
-			to: minerAddress(MINER),
-			from: this.sender,
-			nonce: 0,
-			value: attoFil(0n),
-			gasLimit: 1_000,
-			gasFeeCap: attoFil(1_000n),
-			gasPremium: attoFil(100n),
-			...encodeMinerCall({ kind: 'submit-post', params }),
-		} as const;
-		assert.ok(first !== undefined);
-		const submission = submissionOf(first, { message, signatureType: 1, signature: new Uint8Array(65) });
+		const submission = messageOf(this, paramsOf(0));
 		this.receive('other', { kind: 'sub', body: submission }, challenge.open + 5);
 		return submission;
 	}

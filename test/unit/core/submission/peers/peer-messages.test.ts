@@ -22,14 +22,14 @@ import {
 	signedOnce,
 	workOf,
 } from '../../../../support/submit-bench.ts';
+import { firstOf, receiveMessage, verifyAll } from '../../events.ts';
 
 test("another submitter's message is pushed unchanged, and no second one is signed", () => {
 	const bench = new SubmitBench();
 	bench.prove(0);
 	const params = paramsOf(0);
 	const theirs = messageOf(bench, params);
-	bench.receive('other', { kind: 'sub', body: theirs }, NOW);
-	bench.give({ type: 'message-checked', cid: theirs.cid, verdict: 'good' });
+	receiveMessage(bench, theirs);
 	const effects = [NOW, NOW + 1, NOW + 2, NOW + 3].flatMap((at) => bench.see(at));
 	assert.deepEqual(of(effects, 'prepare'), []);
 	const [push] = of(effects, 'push');
@@ -43,8 +43,7 @@ test('all versions at a nonce end when another submitter outbids them with anoth
 		bench.prove(1);
 		const versions = [100n, 200n].map((premium) => messageOf(bench, paramsOf(0), { gasPremium: attoFil(premium) }));
 		for (const theirs of [...versions, messageOf(bench, paramsOf(1), { gasPremium: attoFil(gasPremium) })]) {
-			bench.receive('other', { kind: 'sub', body: theirs }, NOW);
-			bench.give({ type: 'message-checked', cid: theirs.cid, verdict: 'good' });
+			receiveMessage(bench, theirs);
 		}
 		const effects = [NOW, NOW + 1, NOW + 2].flatMap((at) => [...bench.see(at), ...bench.second()]);
 		return of(effects, 'prepare').some(({ work, nonce }) => work.partition === 0 && nonce === 1);
@@ -83,8 +82,7 @@ test("after a sender change, the old sender's message holds a partition back for
 test('a message signed for a sender that was just replaced is discarded', () => {
 	const bench = new SubmitBench();
 	bench.prove(0);
-	const [prepare] = of(bench.see(NOW), 'prepare');
-	assert.ok(prepare !== undefined);
+	const prepare = firstOf(bench.see(NOW), 'prepare');
 	bench.give(preparedFor(prepare));
 	const submission = messageOf(bench, paramsOf(0));
 	changeSender(bench);
@@ -136,9 +134,7 @@ test('a message is accepted only after its signature and proof are verified', ()
 		const heard = bench.receive('other', { kind: 'sub', body: lie }, NOW);
 		assert.equal(of(heard, 'check-message').length, 1);
 		const checked = bench.give({ type: 'message-checked', cid: lie.cid, verdict: signature });
-		for (const { work, hash } of of(checked, 'verify')) {
-			bench.give({ type: 'verified', work: work.id, hash, verdict: proof });
-		}
+		verifyAll(bench, checked, proof);
 		bench.prove(0);
 		assert.equal(of(bench.see(NOW), 'prepare').length, 1, `signature ${signature}, proof ${proof}`);
 		assert.ok(![...bench.disk.keys()].some((key) => key.endsWith(lie.cid)), 'it is not stored');
@@ -161,8 +157,7 @@ test('a message that already failed on chain is still validated, so that digests
 test('a message that skips sectors outside the partition does not prevent signing', () => {
 	const bench = new SubmitBench();
 	const lie = messageOf(bench, paramsOf(0, { skipped: Bitfield.of([9]) }));
-	bench.receive('other', { kind: 'sub', body: lie }, NOW);
-	const checked = [...bench.give({ type: 'message-checked', cid: lie.cid, verdict: 'good' }), ...bench.second()];
+	const checked = [...receiveMessage(bench, lie), ...bench.second()];
 	assert.deepEqual(of(checked, 'verify'), []);
 	assert.equal(decided(checked, 'submission-refused')[0]?.reason, 'skips');
 	bench.prove(0);

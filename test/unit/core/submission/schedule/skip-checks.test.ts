@@ -1,9 +1,8 @@
 /** A submitter requests skipped sectors from their holders before it signs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Result } from '../../../../../src/codec/mesh/result.ts';
-import { resultHash, workItem } from '../../../../../src/codec/mesh/work-id.ts';
-import type { Effect, EffectOf } from '../../../../../src/core/api.ts';
+import { workItem } from '../../../../../src/codec/mesh/work-id.ts';
+import type { Effect } from '../../../../../src/core/api.ts';
 import { senderOf } from '../../../../../src/core/membership/index.ts';
 import { objectedSectors, ownObjections } from '../../../../../src/core/proofs/index.ts';
 import { objectionsOf } from '../../../../../src/core/proofs/state.ts';
@@ -16,7 +15,8 @@ import { epoch, hex32, partitionIndex, sectorNumber } from '../../../../../src/d
 import { limits } from '../../../../../src/domain/limits.ts';
 import type { DuePartition } from '../../../../../src/domain/work.ts';
 import { CoreBench, DUE_CHALLENGE as challenge, idleRecord, MINER, published } from '../../../../support/core.ts';
-import { messageOf, paramsOf } from '../../../../support/submit-bench.ts';
+import { messageOf, of, paramsOf } from '../../../../support/submit-bench.ts';
+import { receiveResult, resultOf, showChain } from '../../events.ts';
 
 const SECTORS = 2_000;
 const EPOCH_MS = 30_000;
@@ -31,8 +31,7 @@ const dueOf = (partition: number): DuePartition => ({
 });
 const workOf = (partition: number) => workItem('corenet', challenge, dueOf(partition));
 const item = workOf(0);
-const questions = (effects: readonly Effect[]): readonly EffectOf<'ask-holder'>[] =>
-	effects.flatMap((effect) => (effect.type === 'ask-holder' ? [effect] : []));
+const questions = (effects: readonly Effect[]) => of(effects, 'ask-holder');
 
 /** A synced submitter with due partitions. Both storage nodes list every sector. */
 function submitter({ partitions = 1, connected = ['store', 'other'], self = 'agrees' } = {}): CoreBench {
@@ -56,18 +55,12 @@ function submitter({ partitions = 1, connected = ['store', 'other'], self = 'agr
 
 function see(bench: CoreBench, at: number, partitions = 1): readonly Effect[] {
 	const due = Array.from({ length: partitions }, (_, i) => dueOf(i));
-	const sender = { address: bench.state.roster.roster.miners[0]?.sender ?? '', nonce: 0, pool: [] };
-	const challenges = [{ challenge, due, posted: Bitfield.empty }];
-	const view = { miner: MINER, epoch: epoch(at), challenges, sender, baseFee: 100n as never };
-	return [...bench.give({ type: 'head', epoch: epoch(at) }), ...bench.give({ type: 'chain-view', view })];
+	return showChain(bench, at, [{ challenge, due, posted: Bitfield.empty }]);
 }
 
 /** A verified result of the prover. */
 function prove(bench: CoreBench, skipped: Bitfield, partition = 0): readonly Effect[] {
-	const { id } = workOf(partition);
-	const body: Result = { work: id, proof: new Uint8Array(192), skipped, refusals: [], proveMs: 1 };
-	bench.receive('p', { kind: 'res', body }, NOW);
-	return bench.give({ type: 'verified', work: id, hash: resultHash(body.proof, skipped), verdict: 'good' });
+	return receiveResult(bench, 'p', resultOf(workOf(partition).id, { skipped }), NOW);
 }
 
 function answer(bench: CoreBench, name: string, ok: Bitfield, asked = true): readonly Effect[] {
@@ -141,20 +134,11 @@ test('a local failure does not count as an attempt', () => {
 
 test('only unbacked skips are checked', () => {
 	const bench = submitter();
-	const refuse = (name: string): readonly Effect[] =>
-		bench.receive(
-			name,
-			{ kind: 'ref', body: { work: item.id, sectors: Bitfield.of([7]), first: epoch(NOW - 1) } },
-			NOW,
-		);
-	for (const name of ['store', 'other']) refuse(name);
+	const refusal = { kind: 'ref', body: { work: item.id, sectors: Bitfield.of([7]), first: epoch(NOW - 1) } } as const;
+	for (const name of ['store', 'other']) bench.receive(name, refusal, NOW);
 	assert.deepEqual(questions(prove(bench, Bitfield.of([7]))), []);
 	const silent = submitter();
-	silent.receive(
-		'store',
-		{ kind: 'ref', body: { work: item.id, sectors: Bitfield.of([7]), first: epoch(NOW - 1) } },
-		NOW,
-	);
+	silent.receive('store', refusal, NOW);
 	assert.equal(questions(prove(silent, Bitfield.of([7]))).length, 1);
 });
 

@@ -15,7 +15,7 @@ import { isLive } from '../../../../../src/core/submission/messages.ts';
 import { STALE_VIEW_EPOCHS } from '../../../../../src/core/submission/schedule/readiness.ts';
 import { ABSENT_STEPS, submittersOnTurn } from '../../../../../src/core/submission/schedule/turns.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
-import { attoFil, deadlineIndex, epoch, hex32, sectorNumber } from '../../../../../src/domain/ids.ts';
+import { deadlineIndex, epoch, hex32, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { decided } from '../../../../support/claim-bench.ts';
 import { CoreBench, DUE_CHALLENGE as challenge, idleRecord } from '../../../../support/core.ts';
@@ -33,6 +33,7 @@ import {
 	workIn,
 	workOf,
 } from '../../../../support/submit-bench.ts';
+import { firstOf, receiveMessage, receiveResult, resultOf, showView } from '../../events.ts';
 
 test('nothing is signed before the delay after open, and nothing for a partition that is posted or unproven', () => {
 	const bench = new SubmitBench();
@@ -47,21 +48,9 @@ test('signing waits while the mpool is unreadable and there is time', () => {
 	const bench = new SubmitBench();
 	bench.prove(0);
 	assert.deepEqual(of(bench.see(NOW, { pool: null }), 'prepare'), []);
-	const [prepare] = of(bench.see(NOW), 'prepare');
-	assert.ok(prepare !== undefined);
+	const prepare = firstOf(bench.see(NOW), 'prepare');
 	bench.see(NOW, { pool: null });
-	const gas = { limit: 1_000, feeCap: attoFil(1_000n), premium: attoFil(100n) };
-	const at = { epoch: epoch(NOW), commitEpoch: epoch(NOW - 1), commitRandomness: hex32('00'.repeat(32)) };
-	const prepared = {
-		...at,
-		work: prepare.work.id,
-		randomness: prepare.work.randomness,
-		posted: false,
-		pool: [],
-		nextNonce: 0,
-		gas,
-	};
-	assert.deepEqual(of(bench.give({ type: 'prepared', ...prepared }), 'sign'), []);
+	assert.deepEqual(of(bench.give(preparedFor(prepare)), 'sign'), []);
 	assert.equal(of(bench.see(NOW), 'prepare').length, 1, 'it is prepared anew once the pool is read');
 });
 
@@ -80,14 +69,8 @@ test('a view more than ten epochs old is used only near the close', () => {
 		const bench = new SubmitBench({ connected: false });
 		bench.prove(0, skipped);
 		for (let at = NOW; at < close; at++) {
-			const view = {
-				miner: challenge.miner,
-				epoch: epoch(at - late),
-				baseFee: attoFil(100n),
-				sender: { address: bench.sender, nonce: 0, pool: [] },
-				challenges: [{ challenge, due: [dueOf(0)], posted: Bitfield.empty }],
-			};
-			const effects = [...bench.give({ type: 'head', epoch: epoch(at) }), ...bench.give({ type: 'chain-view', view })];
+			const challenges = [{ challenge, due: [dueOf(0)], posted: Bitfield.empty }];
+			const effects = [...bench.give({ type: 'head', epoch: epoch(at) }), ...showView(bench, at - late, challenges)];
 			for (let i = 0; i < 30; i++) effects.push(...bench.second());
 			if (of(effects, 'prepare').length > 0) return at;
 			assert.equal(
@@ -215,8 +198,7 @@ test('the mpool is reread before each message while a submitter is unavailable',
 	const signs = (at: number, partition: number): boolean => {
 		const bench = new SubmitBench();
 		bench.prove(0);
-		const [prepare] = of(bench.see(at), 'prepare');
-		assert.ok(prepare !== undefined);
+		const prepare = firstOf(bench.see(at), 'prepare');
 		const pool = prepare.readsPool ? [messageOf(bench, paramsOf(partition))] : [];
 		const effects = bench.give({ ...preparedFor(prepare), pool });
 		assert.deepEqual(of(bench.second(), 'prepare'), [], 'it waits for the next view');
@@ -230,8 +212,7 @@ test('the mpool is reread before each message while a submitter is unavailable',
 /** Another submitter's message for the partition, with the proof that is known here. */
 function adopt(bench: SubmitBench, partition: number, nonce = 0): Submission {
 	const submission = messageOf(bench, paramsOf(partition), { nonce });
-	bench.receive('other', { kind: 'sub', body: submission }, NOW);
-	bench.give({ type: 'message-checked', cid: submission.cid, verdict: 'good' });
+	receiveMessage(bench, submission);
 	assert.ok(
 		[...bench.state.messages.values()].some((known) => known.submission.cid === submission.cid && isLive(known)),
 	);
@@ -243,10 +224,8 @@ test('a signed message is discarded if another partition took its nonce meanwhil
 		const bench = new SubmitBench();
 		bench.prove(0);
 		bench.prove(1);
-		const [prepare] = of(bench.see(NOW), 'prepare');
-		assert.ok(prepare !== undefined);
-		const [sign] = of(bench.give(preparedFor(prepare)), 'sign');
-		assert.ok(sign !== undefined);
+		const prepare = firstOf(bench.see(NOW), 'prepare');
+		const sign = firstOf(bench.give(preparedFor(prepare)), 'sign');
 		if (isTaken) adopt(bench, 1);
 		const effects = bench.give({
 			type: 'signed',
@@ -268,10 +247,8 @@ test('an mpool message under validation delays signing until the last epochs', (
 test('a signed message is discarded if the node lost the submitter role meanwhile', () => {
 	const bench = new SubmitBench();
 	bench.prove(0);
-	const [prepare] = of(bench.see(NOW), 'prepare');
-	assert.ok(prepare !== undefined);
-	const [sign] = of(bench.give(preparedFor(prepare)), 'sign');
-	assert.ok(sign !== undefined);
+	const prepare = firstOf(bench.see(NOW), 'prepare');
+	const sign = firstOf(bench.give(preparedFor(prepare)), 'sign');
 	const roster = bench.rosterOf({ p: ['prover'], self: ['chain'], other: ['chain', 'submitter'] }, 2);
 	bench.give({ type: 'roster', roster, hash: hex32('12'.repeat(32)) });
 	const effects = bench.give({ type: 'signed', submission: messageOf(bench, sign.call.params, { nonce: sign.nonce }) });
@@ -352,9 +329,7 @@ test('other submitters join a slow one after a quarter of the time', () => {
 	let at: number = NOW;
 	for (; at < challenge.close && of(bench.see(at), 'prepare').length === 0; at++) {
 		bench.receiveEpoch(0, at);
-		const submission = messageOf(bench, paramsOf(0), { nonce: at });
-		bench.receive('other', { kind: 'sub', body: submission }, at);
-		bench.give({ type: 'message-checked', cid: submission.cid, verdict: 'good' });
+		receiveMessage(bench, messageOf(bench, paramsOf(0), { nonce: at }), at);
 	}
 	const quarter = Math.floor((challenge.close - limits.hurryEpochs - NOW) / 4);
 	assert.equal(at, NOW + quarter + limits.turnEpochs);
@@ -380,12 +355,8 @@ test('after a long pause a node syncs before it signs', () => {
 test('if the randomness has changed, prepare is retried at the next view', () => {
 	const bench = new SubmitBench();
 	bench.prove(0);
-	const [prepare] = of([...bench.see(NOW), ...bench.second()], 'prepare');
-	assert.ok(prepare !== undefined);
-	const gas = { limit: 1_000, feeCap: attoFil(1_000n), premium: attoFil(100n) };
-	const at = { epoch: epoch(NOW), commitEpoch: epoch(NOW - 1), commitRandomness: hex32('00'.repeat(32)) };
-	const chain = { randomness: hex32('77'.repeat(32)), posted: false, pool: [], nextNonce: 0, gas };
-	const effects = bench.give({ type: 'prepared', work: prepare.work.id, ...at, ...chain });
+	const prepare = firstOf([...bench.see(NOW), ...bench.second()], 'prepare');
+	const effects = bench.give({ ...preparedFor(prepare), randomness: hex32('77'.repeat(32)) });
 	assert.deepEqual(of([...effects, ...bench.second(), ...bench.second()], 'prepare'), []);
 	assert.equal(of([...bench.see(NOW + 1), ...bench.second()], 'prepare').length, 1);
 });
@@ -418,15 +389,13 @@ test('a sender is freed if its partition is retired during signing', () => {
 	for (const until of ['prepared', 'signed'] as const) {
 		const bench = new SubmitBench();
 		bench.prove(0);
-		const [prepare] = of([...bench.see(NOW), ...bench.second()], 'prepare');
-		assert.ok(prepare !== undefined);
+		const prepare = firstOf([...bench.see(NOW), ...bench.second()], 'prepare');
 		const forget = (): void => updateDeadlines(bench.state, () => retire(bench.state, [workIn(bench, 0)], 'no-room'));
 		if (until === 'prepared') {
 			forget();
 			assert.deepEqual(of(bench.give(preparedFor(prepare)), 'sign'), []);
 		} else {
-			const [sign] = of(bench.give(preparedFor(prepare)), 'sign');
-			assert.ok(sign !== undefined);
+			const sign = firstOf(bench.give(preparedFor(prepare)), 'sign');
 			forget();
 			bench.give({ type: 'signed', submission: messageOf(bench, sign.call.params, { nonce: sign.nonce }) });
 		}
@@ -482,14 +451,12 @@ test('prepare is repeated for a result with fewer skips, but not for an equivale
 	const bench = new SubmitBench();
 	const late = challenge.close - limits.skipHoldEpochs;
 	bench.prove(0, Bitfield.of([1, 2]));
-	const [first] = of([...bench.see(late), ...bench.second()], 'prepare');
-	assert.ok(first !== undefined);
+	const first = firstOf([...bench.see(late), ...bench.second()], 'prepare');
 	assert.equal(first.skipped.size, 2);
 	bench.prove(0, Bitfield.of([1]), 0);
 	const effects = [...bench.give(preparedFor(first)), ...bench.second()];
 	assert.deepEqual([...of(effects, 'sign'), ...of(effects, 'prepare')], [], 'it may get better still in that epoch');
-	const [second] = of([...bench.see(late + 1), ...bench.second()], 'prepare');
-	assert.ok(second !== undefined);
+	const second = firstOf([...bench.see(late + 1), ...bench.second()], 'prepare');
 	assert.equal(second.skipped.size, 1);
 	const hashOf = (fill: number) => resultHash(new Uint8Array(192).fill(fill), Bitfield.of([1]));
 	const lower = Array.from({ length: 50 }, (_, fill) => fill).find((fill) => hashOf(fill) < hashOf(0));
@@ -533,8 +500,7 @@ test('every prepare failure is logged, and the second raises an alarm until a me
 	assert.deepEqual(of(first, 'alarm'), []);
 	const [raised] = of(fail(NOW + 1), 'alarm');
 	assert.equal(raised?.alarm.facts['code'], 'chain-timeout');
-	const [prepare] = of([...bench.see(NOW + 2), ...bench.second()], 'prepare');
-	assert.ok(prepare !== undefined);
+	const prepare = firstOf([...bench.see(NOW + 2), ...bench.second()], 'prepare');
 	const { cid } = bench.sign(prepare).submission;
 	assert.equal(of(bench.give({ type: 'pushed', cid, code: null }), 'alarm-cleared').length, 1);
 });
@@ -567,14 +533,7 @@ test('a stored result is verified after a restart even if its prover is now dist
 	const bench = new SubmitBench();
 	bench.receive('other', { kind: 'ann', body: { challenge, items: [dueOf(0), dueOf(1)] } }, NOW);
 	bench.prove(0);
-	const proof = new Uint8Array(192).fill(99);
-	const { id } = workOf(1);
-	bench.receive(
-		'p',
-		{ kind: 'res', body: { work: id, proof, skipped: Bitfield.empty, refusals: [], proveMs: 1 } },
-		NOW,
-	);
-	bench.give({ type: 'verified', work: id, hash: resultHash(proof, Bitfield.empty), verdict: 'bad' });
+	receiveResult(bench, 'p', resultOf(workOf(1).id, { fill: 99 }), NOW, 'bad');
 	bench.restart();
 	const effects = [...bench.see(NOW), ...bench.give({ type: 'manifest-held', root: dueOf(0).sectorRoot, sectors })];
 	for (let i = 0; i < 8; i++) effects.push(...bench.second());
@@ -586,13 +545,9 @@ test('a stored result is verified after a restart even if its prover is now dist
 
 test("a distrusted prover's queued results are dropped", () => {
 	const bench = new SubmitBench({ first: 'self' });
-	const tell = (partition: number, byte: number): readonly EffectOf<'verify'>[] => {
-		const proof = new Uint8Array(192).fill(byte);
-		const body = { work: workOf(partition).id, proof, skipped: Bitfield.empty, refusals: [], proveMs: 1 };
-		return of(bench.receive('p', { kind: 'res', body }, NOW), 'verify');
-	};
-	const [first] = tell(0, 100);
-	assert.ok(first !== undefined);
+	const tell = (partition: number, fill: number) =>
+		bench.receive('p', { kind: 'res', body: resultOf(workOf(partition).id, { fill }) }, NOW);
+	const first = firstOf(tell(0, 100), 'verify');
 	for (let i = 0; i < limits.candidates; i++) tell(1, 101 + i);
 	assert.equal(bench.state.results.get(workOf(1).id)?.candidates.size, limits.candidates);
 	bench.give({ type: 'verified', work: first.work.id, hash: first.hash, verdict: 'bad' });
