@@ -41,10 +41,13 @@ export const node = fc
 	})
 	.map(nodeId);
 export const sectors = fc.array(fc.nat({ max: 4_000 }), { maxLength: 60 }).map((numbers) => Bitfield.of(numbers));
-const by =
-	<T>(key: (value: T) => string | number) =>
-	(values: T[]): T[] =>
-		[...values].sort((a, b) => (key(a) < key(b) ? -1 : 1));
+/** A list in strictly ascending order of a field, of a function of its members, or of the members themselves. */
+export function ascending(member, { by = (value) => value, ...lengths }) {
+	const selector = typeof by === 'string' ? (value) => value[by] : by;
+	return fc
+		.uniqueArray(member, { selector, ...lengths })
+		.map((all) => all.toSorted((a, b) => (selector(a) < selector(b) ? -1 : 1)));
+}
 
 export const challenge = fc
 	.record({
@@ -74,16 +77,11 @@ const due = plain({
 	sectorCount: fc.integer({ min: 1, max: 2_349 }),
 	sectorRoot: hash,
 });
-const announcement = plain({
-	challenge,
-	items: fc
-		.uniqueArray(due, { selector: ({ partition }) => partition, minLength: 1, maxLength: 8 })
-		.map(by((d) => d.partition)),
-});
+const announcement = plain({ challenge, items: ascending(due, { by: 'partition', minLength: 1, maxLength: 8 }) });
 const tombstone = plain({
 	challenge,
 	reason: fc.constantFrom(...TOMBSTONE_REASONS),
-	works: fc.uniqueArray(work, { minLength: 1, maxLength: 4 }).map(by((id) => id)),
+	works: ascending(work, { minLength: 1, maxLength: 4 }),
 });
 const lease = plain({
 	work,
@@ -94,6 +92,17 @@ const lease = plain({
 	workSeconds: u32,
 	replaces: fc.option(node),
 });
+const estimate = plain({
+	proofType: fc.nat({ max: 14 }),
+	device: fc.string({ maxLength: 8 }),
+	p50Ms: u32,
+	p95Ms: u32,
+	p99Ms: u32,
+});
+
+const challengeKey = hex(16).map(challengeKeyOf);
+const partitions = fc.array(fc.nat({ max: 2_999 }), { maxLength: 40 }).map((numbers) => Bitfield.of(numbers));
+
 const record = plain({
 	rosterVersion: u32,
 	rosterHash: hash,
@@ -103,40 +112,16 @@ const record = plain({
 	chain: fc.boolean(),
 	synced: fc.boolean(),
 	keys: fc.option(hash),
-	estimates: fc
-		.uniqueArray(
-			plain({
-				proofType: fc.nat({ max: 14 }),
-				device: fc.string({ maxLength: 8 }),
-				p50Ms: u32,
-				p95Ms: u32,
-				p99Ms: u32,
-			}),
-			{ selector: estimateKey, maxLength: 3 },
-		)
-		.map(by(estimateKey)),
-	leases: fc.uniqueArray(lease, { selector: (l) => l.work, maxLength: 4 }).map(by((l) => l.work)),
-	ended: fc
-		.uniqueArray(plain({ work, reason: fc.constantFrom(...RELEASE_REASONS) }), {
-			selector: (e) => e.work,
-			maxLength: 4,
-		})
-		.map(by((e) => e.work)),
-	have: fc
-		.uniqueArray(
-			plain({
-				key: hex(16).map(challengeKeyOf),
-				partitions: fc.array(fc.nat({ max: 2_999 }), { maxLength: 40 }).map((n) => Bitfield.of(n)),
-			}),
-			{ selector: (h) => h.key, maxLength: 3 },
-		)
-		.map(by((h) => h.key)),
+	estimates: ascending(estimate, { by: estimateKey, maxLength: 3 }),
+	leases: ascending(lease, { by: 'work', maxLength: 4 }),
+	ended: ascending(plain({ work, reason: fc.constantFrom(...RELEASE_REASONS) }), { by: 'work', maxLength: 4 }),
+	have: ascending(plain({ key: challengeKey, partitions }), { by: 'key', maxLength: 3 }),
 	submissions: fc.array(hex(8), { maxLength: 4 }),
 	objections: fc.array(
 		plain({ work, sector: fc.nat({ max: Number.MAX_SAFE_INTEGER - 1 }).map(sectorNumber), holder: node }),
 		{ maxLength: 3 },
 	),
-	suspects: fc.uniqueArray(node, { maxLength: 3 }).map(by((id) => id)),
+	suspects: ascending(node, { maxLength: 3 }),
 });
 const proof = fc.uint8Array({ minLength: 192, maxLength: 192 });
 const result = plain({
@@ -207,50 +192,24 @@ export const envelope: fc.Arbitrary<Envelope> = fc
 	)
 	.map(([head, rest]) => ({ ...head, ...rest }) as Envelope);
 
-const byAuthor = (fields) =>
-	fc
-		.uniqueArray(plain({ author: node, ...fields }), { selector: (e) => e.author, maxLength: 3 })
-		.map(by((e) => e.author));
-const shortHashes = fc.uniqueArray(hex(8), { maxLength: 5 }).map(by((h) => h));
+const byAuthor = (fields) => ascending(plain({ author: node, ...fields }), { by: 'author', maxLength: 3 });
+const byChallenge = (fields, maxLength) => ascending(plain({ key: challengeKey, ...fields }), { by: 'key', maxLength });
+const shortHashes = ascending(hex(8), { maxLength: 5 });
 export const digest = plain({
 	rosterVersion: u32,
 	rosterHash: hash,
-	records: fc
-		.uniqueArray(plain({ node, incarnation: u32, sequence: u53 }), { selector: (r) => r.node, maxLength: 5 })
-		.map(by((r) => r.node)),
+	records: ascending(plain({ node, incarnation: u32, sequence: u53 }), { by: 'node', maxLength: 5 }),
 	holdings: hash,
-	challenges: fc
-		.uniqueArray(
-			plain({
-				key: hex(16).map(challengeKeyOf),
-				announcements: hash,
-				results: hash,
-				submissions: hash,
-				refusals: hash,
-			}),
-			{ selector: (c) => c.key, maxLength: 4 },
-		)
-		.map(by((c) => c.key)),
+	challenges: byChallenge({ announcements: hash, results: hash, submissions: hash, refusals: hash }, 4),
 	extensions: byAuthor({ hash }),
 });
+const results = ascending(plain({ work, hash: hex(8) }), { by: 'work', maxLength: 4 });
+
 export const pull = plain({
 	roster: fc.boolean(),
-	records: fc.uniqueArray(node, { maxLength: 4 }).map(by((id) => id)),
+	records: ascending(node, { maxLength: 4 }),
 	holdings: fc.option(fc.array(plain({ node, miner: u53, incarnation: u32, sequence: u53 }), { maxLength: 4 })),
-	challenges: fc
-		.uniqueArray(
-			plain({
-				key: hex(16).map(challengeKeyOf),
-				announcements: shortHashes,
-				results: fc
-					.uniqueArray(plain({ work, hash: hex(8) }), { selector: (r) => r.work, maxLength: 4 })
-					.map(by((r) => r.work)),
-				submissions: shortHashes,
-				refusals: shortHashes,
-			}),
-			{ selector: (c) => c.key, maxLength: 3 },
-		)
-		.map(by((c) => c.key)),
+	challenges: byChallenge({ announcements: shortHashes, results, submissions: shortHashes, refusals: shortHashes }, 3),
 	extensions: byAuthor({
 		known: fc.array(plain({ key: hex(4), incarnation: u32, sequence: u53 }), { maxLength: 3 }),
 	}),

@@ -18,6 +18,7 @@ import { proofShape } from '../../../src/domain/proof.ts';
 import { ROLES, withoutSender } from '../../../src/domain/roster.ts';
 import { fc } from '../../support/seeded.ts';
 import {
+	ascending,
 	digest,
 	envelope,
 	hash,
@@ -34,10 +35,7 @@ import {
 
 const sign = () => new Uint8Array(64);
 const few = (member) => fc.array(member, { minLength: 1, maxLength: 3 });
-const ascending = (member, key) =>
-	fc
-		.uniqueArray(member, { minLength: 1, maxLength: 3, selector: (each) => each[key] })
-		.map((all) => all.toSorted((a, b) => (a[key] < b[key] ? -1 : 1)));
+const fewAscending = (member, by) => ascending(member, { by, minLength: 1, maxLength: 3 });
 const withOptional = (value, fields) =>
 	fc
 		.tuple(value, fc.record(fields, { requiredKeys: [] }))
@@ -62,8 +60,8 @@ const roster = withOptional(
 	plain({
 		network: fc.string(),
 		version: small,
-		miners: ascending(u53.map(withoutSender), 'miner'),
-		peers: ascending(peer, 'id'),
+		miners: fewAscending(u53.map(withoutSender), 'miner'),
+		peers: fewAscending(peer, 'id'),
 	}),
 	{
 		keyChanges: few(
@@ -84,7 +82,7 @@ const GIVE_UP = { miner: 1000, version: 7, lastClose: 500 };
 const FORMATS = {
 	envelope: [envelope, (value) => sealEnvelope(value, sign), (sent) => decodeEnvelope(sent).envelope],
 	roster: [roster, (value) => sealRoster(value, sign), (sent) => decodeRoster(sent).roster],
-	manifest: [ascending(plain({ ...sector, updated: fc.boolean() }), 'number'), encodeManifest, decodeManifest],
+	manifest: [fewAscending(plain({ ...sector, updated: fc.boolean() }), 'number'), encodeManifest, decodeManifest],
 	digest: [digest, sync.encodeDigest, sync.decodeDigest],
 	pull: [pull, sync.encodePull, sync.decodePull],
 	'pull answer': [
@@ -93,7 +91,7 @@ const FORMATS = {
 		sync.decodePullAnswer,
 	],
 	'vanilla request': [
-		plain({ ...challenge, sectors: ascending(plain(sector), 'number') }),
+		plain({ ...challenge, sectors: fewAscending(plain(sector), 'number') }),
 		encodeVanillaRequest,
 		decodeVanillaRequest,
 	],

@@ -10,7 +10,7 @@ import { hex32, sectorNumber } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { MANIFESTS_DECODED } from '../../../../src/node/proving/chain/manifest-store.ts';
 import { fc } from '../../../support/seeded.ts';
-import { plain } from '../mesh-arbitraries.ts';
+import { ascending, plain } from '../mesh-arbitraries.ts';
 
 setFlagsFromString('--expose-gc');
 const collectGarbage: () => void = runInNewContext('gc');
@@ -20,23 +20,18 @@ const sector = plain({
 	commR: fc.uint8Array({ minLength: 32, maxLength: 32 }).map((raw) => hex32(Buffer.from(raw).toString('hex'))),
 	updated: fc.boolean(),
 });
-const manifest = fc
-	.uniqueArray(sector, { selector: ({ number }) => number, maxLength: 40 })
-	.map((list) => [...list].sort((a, b) => a.number - b.number));
+const manifest = ascending(sector, { by: 'number', minLength: 1, maxLength: 40 });
 
 test('a manifest round trips, and its root depends on every field', async () => {
 	await fc.assert(
-		fc.property(
-			manifest.filter((list) => list.length > 0),
-			(list) => {
-				const bytes = encodeManifest(list);
-				assert.deepEqual(decodeManifest(bytes), list);
-				const [first, ...rest] = list;
-				assert.ok(first);
-				const other = encodeManifest([{ ...first, updated: !first.updated }, ...rest]);
-				assert.notEqual(manifestRoot(other), manifestRoot(bytes));
-			},
-		),
+		fc.property(manifest, (list) => {
+			const bytes = encodeManifest(list);
+			assert.deepEqual(decodeManifest(bytes), list);
+			const [first, ...rest] = list;
+			assert.ok(first);
+			const other = encodeManifest([{ ...first, updated: !first.updated }, ...rest]);
+			assert.notEqual(manifestRoot(other), manifestRoot(bytes));
+		}),
 	);
 });
 
