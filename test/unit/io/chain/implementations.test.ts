@@ -4,25 +4,17 @@ import { type TestContext, test } from 'node:test';
 import { signedMessageFromJson } from '../../../../src/codec/chain/lotus-json.ts';
 import { signedMessageCid } from '../../../../src/codec/chain/message.ts';
 import { cidText } from '../../../../src/domain/ids.ts';
-import { LotusChain } from '../../../../src/io/chain/lotus-chain.ts';
 import { recordedResult } from '../../../support/lotus-replay.ts';
-import { memoryLog } from '../../../support/memory-log.ts';
-import { memoryMetrics } from '../../../support/memory-metrics.ts';
-import { failure, type NodeScript, result, scriptedNode } from '../../../support/scripted-node.ts';
-import { systemClock } from '../../../support/system-clock.ts';
+import { failure, type NodeScript, result } from '../../../support/scripted-node.ts';
 import { readRecordings, recording } from '../../../vectors/lotus-rpc.ts';
+import { openChain, startNodes } from './client.ts';
 
 const ORIGINAL = cidText('bafy2bzacebvc3rdem6dl6mjudhte777iuq44qv5rzk7h6iq2ffjnciuacnpic');
 const at = [ORIGINAL];
 
-async function open(t: TestContext, ...scripts: NodeScript[]): Promise<LotusChain> {
-	const nodes = await Promise.all(scripts.map((script) => scriptedNode(script)));
-	const chain = new LotusChain(
-		{ clock: systemClock, log: memoryLog(), metrics: memoryMetrics() },
-		{ endpoints: nodes.map(({ url }) => ({ url, token: 'token' })) },
-	);
-	t.after(() => Promise.all([chain.close(), ...nodes.map((node) => node.close())]));
-	return chain;
+async function open(t: TestContext, ...scripts: NodeScript[]) {
+	const nodes = await startNodes(t, ...scripts);
+	return openChain(t, { endpoints: nodes.map(({ url }) => ({ url, token: 'token' })) });
 }
 
 const failing = (message: string, code = 1): NodeScript => ({ call: (request) => failure(request, message, code) });

@@ -12,6 +12,7 @@ import { memoryMetrics } from '../../../support/memory-metrics.ts';
 import { scriptedNode } from '../../../support/scripted-node.ts';
 import { systemClock } from '../../../support/system-clock.ts';
 import { type Recording, readRecordings, recording } from '../../../vectors/lotus-rpc.ts';
+import { openChain, startNodes } from './client.ts';
 
 const MINER = actorId(1001);
 const AT = [cidText('bafy2bzacea2zglpdbqdcyiaupyvgjloq4jywq3g4fyrrn6y7bpvoiapsdcvj2')];
@@ -163,18 +164,14 @@ test('Venus: the mpool and gas prices are read, and a failing message is refused
 
 test('Venus: the check of a full node takes its answer to a call without parameters as a method that exists', async (t) => {
 	const [tipSet, beacon, noParameters] = ['004', '022', '009'].map(venus);
-	const server = await scriptedNode({
+	const [server] = await startNodes(t, {
 		call: ({ id, method, params }) => {
 			const results = { ChainHead: tipSet, StateNetworkName: venus('001') };
 			const { http_status: status, response } = results[method] ?? (params.length > 0 ? beacon : noParameters);
 			return { status, body: { ...response, id } };
 		},
 	});
-	const checked = new LotusChain(components, { endpoints: [{ url: server.url }] });
-	t.after(async () => {
-		await checked.close();
-		await server.close();
-	});
+	const checked = openChain(t, { endpoints: [{ url: server.url }] });
 	for (const check of checked.checks('read').values()) await check();
 	assert.ok(server.requests.some(({ method }) => method === 'StateMinerPartitions'));
 });

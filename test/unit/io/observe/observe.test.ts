@@ -37,13 +37,8 @@ test('log lines are JSON with level, base facts and message; a coded error shows
 		.split('\n')
 		.map((line) => JSON.parse(line));
 	assert.equal(more.length, 0);
-	assert.equal(first.level, 'warn');
-	assert.equal(first.node, 'n1');
-	assert.equal(first.peer, 'p');
-	assert.equal(first.msg, 'failed');
-	assert.equal(first.error.code, 'store-io');
-	assert.equal(first.error.folder, '/x');
-	assert.equal(first.error.advice, 'Free space.');
+	assert.partialDeepStrictEqual(first, { level: 'warn', node: 'n1', peer: 'p', msg: 'failed' });
+	assert.partialDeepStrictEqual(first.error, { code: 'store-io', folder: '/x', advice: 'Free space.' });
 	assert.deepEqual([first.error.stack, first.error.cause.stack], [undefined, undefined]);
 	assert.match(first.error.cause.message, /deep/);
 	assert.match(second.error.stack, /observe\.test/);
@@ -107,28 +102,6 @@ test('label values above the series limit are counted together', async () => {
 	const lines = (await metrics.text()).split('\n').filter((line) => line.startsWith('poster_alarms_total{'));
 	assert.equal(lines.length, limits.metricSeries + 1);
 	assert.ok(lines.includes('poster_alarms_total{code="other"} 5'));
-});
-
-test('an aborted sleep rejects with the reason of its signal', async () => {
-	const clock = createClock();
-	const reason = new Error('mine');
-	await assert.rejects(clock.sleep(60_000, AbortSignal.abort(reason)), reason);
-	const later = new AbortController();
-	const slept = clock.sleep(60_000, later.signal);
-	later.abort(reason);
-	await assert.rejects(slept, reason);
-});
-
-test('a cancelled timer does not run, and time is a whole number that never goes back', async () => {
-	const clock = createClock();
-	let ran = false;
-	clock.after(0, () => {
-		ran = true;
-	})();
-	const before = clock.now();
-	await clock.sleep(5);
-	assert.ok(!ran);
-	assert.ok(Number.isInteger(before) && clock.now() >= before);
 });
 
 test('the loop monitor resets after each report and logs when an overload begins and ends', async () => {

@@ -4,11 +4,9 @@ import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { raceSignal } from 'race-signal';
 import { limits } from '../../../../../src/domain/limits.ts';
-import { LotusChain } from '../../../../../src/io/chain/lotus-chain.ts';
 import { shareChain } from '../../../../../src/io/chain/share-chain.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
-import { memoryLog } from '../../../../support/memory-log.ts';
-import { memoryMetrics } from '../../../../support/memory-metrics.ts';
+import { openChain } from '../client.ts';
 
 const AT = ['bafy2bzacebvc3rdem6dl6mjudhte777iuq44qv5rzk7h6iq2ffjnciuacnpic'];
 const RESULTS = { StateNetworkName: 'testing', MpoolGetNonce: 7, StateMinerPartitions: [], WalletHas: true };
@@ -29,8 +27,7 @@ function open(t, ...scripts) {
 		return { status: 200, type: '', body: Buffer.from(answer?.status ? '' : body), ...answer };
 	};
 	const endpoints = scripts.map((_, index) => ({ url: `http://lotus.invalid:${index + 1}/rpc/v1` }));
-	const chain = new LotusChain({ clock, log: memoryLog(), metrics: memoryMetrics(), http: { post } }, { endpoints });
-	t.after(() => chain.close());
+	const chain = openChain(t, { endpoints }, { clock, http: { post } });
 	/** Lets time pass until the call ends, or for `mostMs`. */
 	const run = async (call, mostMs = 600_000) => {
 		const start = clock.now();

@@ -15,21 +15,14 @@ import {
 	HEAD_SILENCE_EPOCHS,
 	HEAD_STALL_EPOCHS,
 } from '../../../../../src/io/chain/heads/heads.ts';
-import { LotusChain } from '../../../../../src/io/chain/lotus-chain.ts';
 import type { Clock } from '../../../../../src/ports/clock.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
-import { memoryLog } from '../../../../support/memory-log.ts';
-import { type MemoryMetrics, memoryMetrics } from '../../../../support/memory-metrics.ts';
-import {
-	type NodeRequest,
-	type NodeScript,
-	result,
-	type ScriptedNode,
-	scriptedNode,
-} from '../../../../support/scripted-node.ts';
+import { memoryMetrics } from '../../../../support/memory-metrics.ts';
+import { type NodeRequest, type NodeScript, result } from '../../../../support/scripted-node.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
 import { until } from '../../../../support/until.ts';
 import { findObjects, recording } from '../../../../vectors/lotus-rpc.ts';
+import { openChain, startNodes } from '../client.ts';
 
 type Json = Record<string, unknown>;
 
@@ -38,35 +31,16 @@ const promptClock: Clock = { ...systemClock, sleep: (ms, signal) => systemClock.
 const version = { Version: 'test', APIVersion: 1, BlockDelay: 30 };
 const answerVersion = (request: NodeRequest) => result(request, version);
 
-interface Opened {
-	readonly chain: LotusChain;
-	readonly nodes: readonly ScriptedNode[];
-	readonly heads: AsyncIterator<readonly HeadChange[]>;
-	readonly metrics: MemoryMetrics;
-	readonly stop: AbortController;
-}
+type Opened = Awaited<ReturnType<typeof follow>>;
 
-async function follow(
-	t: TestContext,
-	scripts: readonly NodeScript[],
-	clock = promptClock,
-	network?: string,
-): Promise<Opened> {
-	const nodes = await Promise.all(scripts.map((script) => scriptedNode({ call: answerVersion, ...script })));
+async function follow(t: TestContext, scripts: readonly NodeScript[], clock = promptClock, network?: string) {
+	const stop = new AbortController();
+	t.after(() => stop.abort());
+	const nodes = await startNodes(t, ...scripts.map((script) => ({ call: answerVersion, ...script })));
 	const metrics = memoryMetrics();
 	const endpoints = nodes.map(({ url }) => ({ url, token: 'token' }));
-	const chain = new LotusChain(
-		{ clock, log: memoryLog(), metrics },
-		{ endpoints, ...(network !== undefined && { network }) },
-	);
-	const stop = new AbortController();
-	const heads = chain.heads(stop.signal)[Symbol.asyncIterator]();
-	t.after(async () => {
-		stop.abort();
-		await chain.close();
-		await Promise.all(nodes.map((node) => node.close()));
-	});
-	return { chain, nodes, heads, metrics, stop };
+	const chain = openChain(t, { endpoints, network }, { clock, metrics });
+	return { chain, nodes, heads: chain.heads(stop.signal)[Symbol.asyncIterator](), metrics, stop };
 }
 
 async function take({ heads }: Opened, count: number): Promise<(readonly HeadChange[])[]> {
@@ -107,16 +81,14 @@ function changes(socket: WebSocket, ...list: readonly (readonly [type: string, h
 
 /** Answers the subscription, then runs `then`. */
 const subscribed =
-	(then: (socket: WebSocket, connection: number) => void) =>
+	(then: (socket: WebSocket) => void) =>
 	(socket: WebSocket): void => {
-		const connection = ++connections;
 		socket.on('message', (data) => {
 			const { id } = JSON.parse((data as Buffer).toString()) as Json;
 			socket.send(JSON.stringify({ id, jsonrpc: '2.0', result: 1 }));
-			then(socket, connection);
+			then(socket);
 		});
 	};
-let connections = 0;
 const [first = 0, second = 0, third = 0] = heights;
 
 test('recorded sessions decode correctly and unrelated frames are ignored', async (t) => {
@@ -148,14 +120,11 @@ test('recorded sessions decode correctly and unrelated frames are ignored', asyn
 });
 
 test('several reverts, then applies, come in one frame and stay together', async (t) => {
-	const opened = await follow(t, [
-		{
-			socket: subscribed((socket) => {
-				changes(socket, ['current', second]);
-				changes(socket, ['revert', second], ['revert', first], ['apply', third]);
-			}),
-		},
-	]);
+	const socket = subscribed((client) => {
+		changes(client, ['current', second]);
+		changes(client, ['revert', second], ['revert', first], ['apply', third]);
+	});
+	const opened = await follow(t, [{ socket }]);
 	assert.deepEqual(kinds(await take(opened, 2)), [
 		`current ${second}`,
 		`revert ${second}, revert ${first}, apply ${third}`,
@@ -175,15 +144,12 @@ test('a lost subscription is renewed and starts with current', async (t) => {
 	for (const [what, end] of Object.entries(ends)) {
 		await t.test(what, async (t) => {
 			let ended = false;
-			const opened = await follow(t, [
-				{
-					socket: subscribed((socket) => {
-						changes(socket, ['current', ended ? second : first]);
-						if (!ended) end(socket);
-						ended = true;
-					}),
-				},
-			]);
+			const socket = subscribed((client) => {
+				changes(client, ['current', ended ? second : first]);
+				if (!ended) end(client);
+				ended = true;
+			});
+			const opened = await follow(t, [{ socket }]);
 			assert.deepEqual(kinds(await take(opened, 2)), [`current ${first}`, `current ${second}`]);
 			assert.equal(opened.metrics.total('poster_chain_head_subscriptions_lost_total'), 1);
 		});
@@ -244,19 +210,12 @@ test('server pings reset the liveness timer and head changes reset the stall tim
 				return promptClock.after(wait, run);
 			},
 		};
-		const opened = await follow(
-			t,
-			[
-				{
-					socket: subscribed((socket) => {
-						changes(socket, ['current', first]);
-						for (let i = 0; i < 3; i++) sign(socket);
-						changes(socket, ['apply', third]);
-					}),
-				},
-			],
-			counting,
-		);
+		const socket = subscribed((client) => {
+			changes(client, ['current', first]);
+			for (let i = 0; i < 3; i++) sign(client);
+			changes(client, ['apply', third]);
+		});
+		const opened = await follow(t, [{ socket }], counting);
 		let type = '';
 		while (type !== `apply ${third}`) [type = ''] = kinds(await take(opened, 1));
 		// The timer is set at the start, for the surrounding frames, and for each of the three signs of life.
@@ -455,14 +414,11 @@ test('a slow consumer causes a resubscription instead of unbounded buffering', a
 });
 
 test('aborting ends the iteration and the connection', async (t) => {
-	let closed: () => void = () => undefined;
-	const gone = new Promise<void>((resolve) => {
-		closed = resolve;
-	});
+	const gone = Promise.withResolvers<void>();
 	const opened = await follow(t, [
 		{
 			socket: (socket) => {
-				socket.on('close', closed);
+				socket.on('close', gone.resolve);
 				subscribed((client) => changes(client, ['current', first]))(socket);
 			},
 		},
@@ -471,7 +427,7 @@ test('aborting ends the iteration and the connection', async (t) => {
 	const pending = opened.heads.next();
 	opened.stop.abort();
 	assert.deepEqual(await pending, { value: undefined, done: true });
-	await gone;
+	await gone.promise;
 });
 
 test('aborting ends the iteration although the full node hangs', async (t) => {

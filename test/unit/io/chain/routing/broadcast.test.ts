@@ -4,13 +4,12 @@ import { type TestContext, test } from 'node:test';
 import { signedMessageFromJson } from '../../../../../src/codec/chain/lotus-json.ts';
 import { signedMessageCid } from '../../../../../src/codec/chain/message.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
-import { LotusChain } from '../../../../../src/io/chain/lotus-chain.ts';
 import { recordedResult } from '../../../../support/lotus-replay.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
-import { memoryLog } from '../../../../support/memory-log.ts';
 import { memoryMetrics } from '../../../../support/memory-metrics.ts';
-import { failure, result, scriptedNode } from '../../../../support/scripted-node.ts';
+import { failure, result } from '../../../../support/scripted-node.ts';
 import { until } from '../../../../support/until.ts';
+import { openChain, startNodes } from '../client.ts';
 
 const [json] = recordedResult('162');
 const signed = signedMessageFromJson(json);
@@ -24,21 +23,15 @@ const refuses = (text: string) => (request) => failure(request, text);
 /** The test can replace each node's answer to MpoolPush. No timeout expires unless the test advances the clock. */
 async function open(t: TestContext, ...answers) {
 	const state = { pool: [json], networks: answers.map(() => 'testing') };
-	const nodes = await Promise.all(
-		answers.map((_, i) =>
-			scriptedNode({
-				call: (request) =>
-					request.method === 'MpoolPush'
-						? answers[i](request)
-						: result(request, request.method === 'MpoolPending' ? state.pool : state.networks[i]),
-			}),
-		),
-	);
+	const callOf = (i) => (request) =>
+		request.method === 'MpoolPush'
+			? answers[i](request)
+			: result(request, request.method === 'MpoolPending' ? state.pool : state.networks[i]);
+	const nodes = await startNodes(t, ...answers.map((_, i) => ({ call: callOf(i) })));
 	const clock = new ManualClock();
 	const metrics = memoryMetrics();
 	const endpoints = nodes.map(({ url }) => ({ url }));
-	const chain = new LotusChain({ clock, log: memoryLog(), metrics }, { endpoints, network: 'testing' });
-	t.after(() => Promise.all([chain.close(), ...nodes.map((node) => node.close())]));
+	const chain = openChain(t, { endpoints, network: 'testing' }, { clock, metrics });
 	const pushes = () => nodes.map(({ requests }) => requests.filter(({ method }) => method === 'MpoolPush').length);
 	const failed = (count: number) =>
 		until(`${count} calls have failed`, () => metrics.total('poster_chain_call_failures_total') === count);

@@ -4,20 +4,18 @@ import { type TestContext, test } from 'node:test';
 import { inspect } from 'node:util';
 import { isPosterError, PosterError } from '../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
-import { LotusChain } from '../../../../../src/io/chain/lotus-chain.ts';
 import type { Clock } from '../../../../../src/ports/clock.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
-import { memoryLog } from '../../../../support/memory-log.ts';
-import { memoryMetrics } from '../../../../support/memory-metrics.ts';
 import {
+	failure,
 	type NodeAnswer,
 	type NodeRequest,
 	result,
 	type ScriptedNode,
-	scriptedNode,
 } from '../../../../support/scripted-node.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
 import { until } from '../../../../support/until.ts';
+import { openChain, startNodes } from '../client.ts';
 
 const NETWORK = 'testing';
 const version = { Version: 'test', APIVersion: 1, BlockDelay: 30 };
@@ -37,11 +35,10 @@ class FullNode {
 	}
 
 	async listen(t: TestContext): Promise<string> {
-		const node = await scriptedNode({
+		const [node] = await startNodes(t, {
 			call: (request) =>
 				this.network === undefined ? new Promise(() => node.dropConnections()) : this.#answer(request),
 		});
-		t.after(() => node.close());
 		this.#node = node;
 		return node.url;
 	}
@@ -61,15 +58,13 @@ class FullNode {
 	}
 }
 
-async function chainOf(t: TestContext, ...nodes: readonly FullNode[]): Promise<LotusChain> {
+async function chainOf(t: TestContext, ...nodes: readonly FullNode[]) {
 	return chainAt(t, await Promise.all(nodes.map((node) => node.listen(t))));
 }
 
-function chainAt(t: TestContext, urls: readonly string[], clock: Clock = systemClock): LotusChain {
+function chainAt(t: TestContext, urls: readonly string[], clock: Clock = systemClock) {
 	const endpoints = urls.map((url, index) => ({ url, token: `token-${index}` }));
-	const chain = new LotusChain({ clock, log: memoryLog(), metrics: memoryMetrics() }, { endpoints, network: NETWORK });
-	t.after(() => chain.close());
-	return chain;
+	return openChain(t, { endpoints, network: NETWORK }, { clock });
 }
 
 test("a fallback's network is checked once, before its first use", async (t) => {
@@ -126,8 +121,7 @@ test('startup refuses a full node on the wrong network and tolerates one that is
 });
 
 test('a hung full node does not block startup once another has responded', async (t) => {
-	const hung = await scriptedNode({ call: () => new Promise(() => undefined) });
-	t.after(() => hung.close());
+	const [hung] = await startNodes(t, { call: () => new Promise(() => undefined) });
 	const well = await new FullNode(NETWORK, ['read', 'sign']).listen(t);
 	const waits: number[] = [];
 	const clock: Clock = {
@@ -169,9 +163,7 @@ test('Venus works without BlockDelay in Version and without AuthVerify', async (
 	assert.ok((await chain.permissions()).includes('sign'));
 });
 
-const rpcError =
-	(code: number, message: string) =>
-	({ id }: NodeRequest): NodeAnswer => ({ body: { id, jsonrpc: '2.0', error: { code, message } } });
+const rpcError = (code: number, message: string) => (request: NodeRequest) => failure(request, message, code);
 
 /** How Lotus, proxies, and old and new versions of Forest refuse a token. */
 const refusals: Readonly<Record<string, (request: NodeRequest) => NodeAnswer>> = {
@@ -214,22 +206,17 @@ test('a missing permission causes a failover, and an error if every token lacks 
 });
 
 test('a refused token is reloaded; an unreadable token file is reported and the old token kept', async (t) => {
-	const node = await scriptedNode({
+	const [node] = await startNodes(t, {
 		call: (request) =>
 			request.authorization === 'Bearer new' ? result(request, version) : rpcError(-32600, 'Invalid request')(request),
 	});
-	t.after(() => node.close());
 	let written: string | undefined;
 	const readToken = async (): Promise<string> => {
 		if (written === undefined)
 			throw new PosterError('chain-token', 'the file holds no token', { advice: 'Write one.' });
 		return written;
 	};
-	const chain = new LotusChain(
-		{ clock: systemClock, log: memoryLog(), metrics: memoryMetrics() },
-		{ endpoints: [{ url: node.url, token: 'old', readToken }] },
-	);
-	t.after(() => chain.close());
+	const chain = openChain(t, { endpoints: [{ url: node.url, token: 'old', readToken }] });
 	await assert.rejects(chain.version(), { code: 'chain-permission', message: /holds no token/, advice: 'Write one.' });
 	written = 'new';
 	await assert.rejects(chain.version(), { code: 'chain-permission' });
@@ -242,14 +229,7 @@ test('a refused token is reloaded; an unreadable token file is reported and the 
 
 test('a mainnet full node serves rosters that say mainnet or testnetnet, and no others', async (t) => {
 	const endpoints = [{ url: await new FullNode('mainnet').listen(t) }];
-	const admit = (network: string) => {
-		const chain = new LotusChain(
-			{ clock: systemClock, log: memoryLog(), metrics: memoryMetrics() },
-			{ endpoints, network },
-		);
-		t.after(() => chain.close());
-		return chain.admit();
-	};
+	const admit = (network: string) => openChain(t, { endpoints, network }).admit();
 	await admit('mainnet');
 	await admit('testnetnet');
 	await assert.rejects(admit('calibrationnet'), { code: 'chain-network' });

@@ -1,11 +1,9 @@
 /** Which of several full nodes gets the message of a borrowed key. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LotusChain } from '../../../../../src/io/chain/lotus-chain.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
-import { memoryLog } from '../../../../support/memory-log.ts';
-import { memoryMetrics } from '../../../../support/memory-metrics.ts';
-import { result, scriptedNode } from '../../../../support/scripted-node.ts';
+import { result } from '../../../../support/scripted-node.ts';
+import { openChain, startNodes } from '../client.ts';
 
 const GAS = { gasLimit: 1, gasFeeCap: 1n, gasPremium: 1n };
 const MESSAGE = { from: 'f0100', to: 'f01000', nonce: 0, value: 0n, method: 5, params: new Uint8Array(), ...GAS };
@@ -17,23 +15,17 @@ const CASES = [
 ];
 
 /** It fails every push, so that a repeat on another full node would show. */
-function fullNode(wallet: string) {
-	return scriptedNode({
-		call: (request) =>
-			request.method === 'WalletHas' && wallet !== 'down'
-				? result(request, wallet === 'key')
-				: { status: 503, body: '' },
-	});
-}
+const fullNode = (wallet: string) => ({
+	call: (request) =>
+		request.method === 'WalletHas' && wallet !== 'down' ? result(request, wallet === 'key') : { status: 503, body: '' },
+});
 
 for (const { name, wallets, lenders, chosen } of CASES) {
 	test(`a message without a nonce goes only to ${name}`, async (t) => {
-		const nodes = await Promise.all(wallets.map(fullNode));
-		const chain = new LotusChain(
-			{ clock: new ManualClock(), log: memoryLog(), metrics: memoryMetrics() },
-			{ endpoints: nodes.map(({ url }) => ({ url })), lendersOf: () => lenders?.map((index) => nodes[index].url) },
-		);
-		t.after(() => Promise.all([chain, ...nodes].map((one) => one.close())));
+		const nodes = await startNodes(t, ...wallets.map(fullNode));
+		const endpoints = nodes.map(({ url }) => ({ url }));
+		const lendersOf = () => lenders?.map((index) => nodes[index].url);
+		const chain = openChain(t, { endpoints, lendersOf }, { clock: new ManualClock() });
 		await assert.rejects(chain.pushMessage(MESSAGE));
 		const pushedTo = nodes.flatMap(({ requests }, index) =>
 			requests.filter(({ method }) => method === 'MpoolPushMessage').map(() => index),

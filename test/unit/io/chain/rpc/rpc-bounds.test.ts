@@ -13,17 +13,15 @@ import { limits } from '../../../../../src/domain/limits.ts';
 import type { SignedMessage } from '../../../../../src/domain/message.ts';
 import { ATTEMPTS, BRIEF_CALL_MS } from '../../../../../src/io/chain/calls/ask.ts';
 import { FAILURES_IN_ROW } from '../../../../../src/io/chain/calls/call-queue.ts';
-import { LotusChain } from '../../../../../src/io/chain/lotus-chain.ts';
 import { BulkDecoder, CHAIN_INLINE_BYTES } from '../../../../../src/io/chain/rpc/bulk-decoder.ts';
 import { post } from '../../../../../src/io/chain/rpc/json-rpc.ts';
 import { decodeResponse } from '../../../../../src/io/chain/rpc/responses.ts';
 import { postToFullNode } from '../../../../../src/io/chain/rpc/rpc-request.ts';
 import type { Clock } from '../../../../../src/ports/clock.ts';
+import { recordedResult } from '../../../../support/lotus-replay.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
-import { memoryLog } from '../../../../support/memory-log.ts';
-import { memoryMetrics } from '../../../../support/memory-metrics.ts';
 import {
-	type NodeAnswer,
+	failure,
 	type NodeRequest,
 	type NodeScript,
 	result,
@@ -33,31 +31,20 @@ import {
 import { systemClock } from '../../../../support/system-clock.ts';
 import { until } from '../../../../support/until.ts';
 import { recording } from '../../../../vectors/lotus-rpc.ts';
+import { openChain, startNodes } from '../client.ts';
 
 const at = [cidText('bafy2bzacebvc3rdem6dl6mjudhte777iuq44qv5rzk7h6iq2ffjnciuacnpic')];
 const miner = actorId(1001);
 const hung = new Promise<never>(() => undefined);
 const code = (expected: string) => (error: unknown) => isPosterError(error, expected) || assert.fail(String(error));
 
-async function open(t: TestContext, ...scripts: NodeScript[]): Promise<{ chain: LotusChain; nodes: ScriptedNode[] }> {
-	const nodes = await Promise.all(scripts.map((script) => scriptedNode(script)));
-	const urls = nodes.map(({ url }) => url);
-	t.after(() => Promise.all(nodes.map((node) => node.close())));
-	return { chain: chainOf(t, urls), nodes };
+async function open(t: TestContext, ...scripts: NodeScript[]) {
+	const nodes = await startNodes(t, ...scripts);
+	return { chain: chainOf(t, urlsOf(nodes)), nodes };
 }
 
-function chainOf(
-	t: TestContext,
-	urls: readonly string[],
-	timeoutMs: number = limits.chainCallMs,
-	clock: Clock = systemClock,
-): LotusChain {
-	const chain = new LotusChain(
-		{ clock, log: memoryLog(), metrics: memoryMetrics() },
-		{ endpoints: urls.map((url) => ({ url })), timeoutMs },
-	);
-	t.after(() => chain.close());
-	return chain;
+function chainOf(t: TestContext, urls: readonly string[], timeoutMs = limits.chainCallMs, clock = systemClock) {
+	return openChain(t, { endpoints: urls.map((url) => ({ url })), timeoutMs }, { clock });
 }
 
 const urlsOf = (nodes: readonly ScriptedNode[]): string[] => nodes.map(({ url }) => url);
@@ -72,10 +59,11 @@ test('an unanswered call times out', async (t) => {
 test('a missing actor gives the same error for every full node implementation', async (t) => {
 	for (const answer of [{ result: null }, { error: { code: 1, message: 'actor not found' } }]) {
 		const { chain } = await open(t, { call: ({ id }) => ({ body: { id, jsonrpc: '2.0', ...answer } }) });
-		await assert.rejects(
-			chain.actor('f099', at),
-			(error) => isPosterError(error, 'chain-rpc') && error.message === 'actor not found',
-		);
+		await assert.rejects(chain.actor('f099', at), {
+			name: 'PosterError',
+			code: 'chain-rpc',
+			message: 'actor not found',
+		});
 	}
 });
 
@@ -97,10 +85,8 @@ test('a stalled response body times out', async (t) => {
 test('a refused connection is reported as unreachable, with the reason', async (t) => {
 	const node = await scriptedNode({});
 	await node.close();
-	await assert.rejects(chainOf(t, [node.url]).networkName(), (error) => {
-		assert.ok(isPosterError(error, 'chain-unreachable'));
-		return assert.match(error.message, /ECONNREFUSED/) ?? true;
-	});
+	const refused = { name: 'PosterError', code: 'chain-unreachable', message: /ECONNREFUSED/ };
+	await assert.rejects(chainOf(t, [node.url]).networkName(), refused);
 });
 
 /** Responds with `name`, but closes the connection on the given request numbers. */
@@ -201,9 +187,7 @@ test('calls fail over from an unreachable or hung full node and stay on the next
 	);
 });
 
-const failing =
-	(message: string) =>
-	({ id }: NodeRequest): NodeAnswer => ({ body: { id, jsonrpc: '2.0', error: { code: 1, message } } });
+const failing = (message: string) => (request: NodeRequest) => failure(request, message);
 
 test('an RPC error is retried on the next full node, which may have the state or the key', async (t) => {
 	const { chain, nodes } = await open(t, { call: failing('the first') }, { call: (request) => result(request, 7) });
@@ -217,9 +201,9 @@ test('an RPC error is retried on the next full node, which may have the state or
 
 test('gas estimates, mpool reads and pushes fail over on RPC errors', async (t) => {
 	const message = messageFromJson((recording('146').request?.params as unknown[] | undefined)?.[0]);
-	const signed = signedMessageFromJson((resultOf('162') as unknown[])[0]);
+	const signed = signedMessageFromJson((recordedResult('162') as unknown[])[0]);
 	const answers: Readonly<Record<string, unknown>> = {
-		GasEstimateMessageGas: resultOf('146'),
+		GasEstimateMessageGas: recordedResult('146'),
 		MpoolPending: [],
 		MpoolGetNonce: 7,
 		MpoolPush: { '/': signedMessageCid(signed) },
@@ -255,7 +239,7 @@ test('only two full timeouts in a row shorten the later calls of an optional met
 });
 
 test('a push succeeds if any full node has the message, and otherwise reports the first error', async (t) => {
-	const signed = signedMessageFromJson((resultOf('162') as unknown[])[0]);
+	const signed = signedMessageFromJson((recordedResult('162') as unknown[])[0]);
 	const tooLow = 'message nonce too low';
 	const pooled = 'message already in mempool';
 	for (const [first, second] of [
@@ -301,18 +285,15 @@ for (const [what, answer, errorCode, message] of [
 }
 
 test('for a command, a call that times out is made once more', async (t) => {
-	const node = await scriptedNode({ call: () => new Promise(() => undefined) });
-	t.after(() => node.close());
+	const [node] = await startNodes(t, { call: () => hung });
 	// The time is up as soon as the full node has the call.
 	const after = (_ms, call) => {
 		const asked = node.requests.length;
 		void until('the call', () => node.requests.length > asked).then(call);
 		return () => undefined;
 	};
-	const ports = { clock: { ...systemClock, after }, log: memoryLog(), metrics: memoryMetrics() };
-	const chain = new LotusChain(ports, { endpoints: [{ url: node.url }] });
+	const chain = openChain(t, { endpoints: [{ url: node.url }] }, { clock: { ...systemClock, after } });
 	chain.repeatTimeouts();
-	t.after(() => chain.close());
 	await assert.rejects(chain.networkName(), code('chain-timeout'));
 	assert.equal(node.requests.length, 2);
 });
@@ -346,7 +327,7 @@ test('sectors are requested one partition at a time, and wrong sectors are rejec
 test('large responses are decoded off the event loop and small ones inline', async (t) => {
 	const reader = new BulkDecoder();
 	t.after(() => reader.close());
-	const pooled = resultOf('162') as object[];
+	const pooled = recordedResult('162') as object[];
 	const senders = [(pooled[0] as { Message: { From: string } }).Message.From];
 	for (const [size, first] of [
 		[1, 'answer'],
@@ -364,7 +345,7 @@ test('large responses are decoded off the event loop and small ones inline', asy
 });
 
 test('only mpool messages from the given senders are decoded', async (t) => {
-	const [ours] = resultOf('162') as { Message: { From: string } }[];
+	const [ours] = recordedResult('162') as { Message: { From: string } }[];
 	const delegated = { Message: { From: 'f410fkkld55ioe7qg24wvt7fu6pbknb56ht7pt4zamxa' }, Signature: { Type: 3 } };
 	const { chain } = await open(t, { call: (request) => result(request, [delegated, ours, ours]) });
 	assert.equal((await chain.pending([String(ours?.Message.From)])).length, 2);
@@ -374,7 +355,7 @@ test('only mpool messages from the given senders are decoded', async (t) => {
 
 test('a response about a different message is rejected', async (t) => {
 	const message = messageFromJson((recording('146').request?.params as unknown[] | undefined)?.[0]);
-	const signed = signedMessageFromJson((resultOf('162') as unknown[])[0]);
+	const signed = signedMessageFromJson((recordedResult('162') as unknown[])[0]);
 	let answer: unknown;
 	const { chain } = await open(t, { call: (request) => result(request, answer) });
 	for (const change of [
@@ -385,7 +366,7 @@ test('a response about a different message is rejected', async (t) => {
 		{ Params: '' },
 		{ From: 'f00' },
 	]) {
-		answer = { ...(resultOf('146') as object), ...change };
+		answer = { ...(recordedResult('146') as object), ...change };
 		await assert.rejects(chain.estimateGas(message, attoFil(1n), at), code('chain-bad-answer'), JSON.stringify(change));
 	}
 	[answer] = at.map((cid) => ({ '/': cid }));
@@ -438,10 +419,6 @@ function numbersOf({ params }: NodeRequest): number[] {
 
 function sectorJson(number: number): object {
 	const sealed = sealedCidOfCommR(hex32(number.toString(16).padStart(64, '0')));
-	const [first] = resultOf('016') as object[];
+	const [first] = recordedResult('016') as object[];
 	return { ...first, SectorNumber: number, SealedCID: { '/': sealed } };
-}
-
-function resultOf(file: string): unknown {
-	return recording(file).response?.result;
 }

@@ -5,18 +5,14 @@ import { test } from 'node:test';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, attoFil } from '../../../../../src/domain/ids.ts';
 import type { SignedMessage } from '../../../../../src/domain/message.ts';
-import { LotusChain } from '../../../../../src/io/chain/lotus-chain.ts';
 import { KeyFileWallet } from '../../../../../src/io/chain/wallets/key-file-wallet.ts';
 import { RemoteWallet } from '../../../../../src/io/chain/wallets/remote-wallet.ts';
 import { postCall } from '../../../../compliance/wallet.ts';
-import { memoryLog } from '../../../../support/memory-log.ts';
-import { memoryMetrics } from '../../../../support/memory-metrics.ts';
-import { scriptedNode } from '../../../../support/scripted-node.ts';
-import { systemClock } from '../../../../support/system-clock.ts';
 import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { verifySignature } from '../../../../support/verify-signature.ts';
 import { walletAnswers } from '../../../../support/wallet-answers.ts';
 import { lotusKeys } from '../../../../vectors/lotus-keys.ts';
+import { openChain, startNodes } from '../client.ts';
 
 const miner = actorId(1001);
 const gas = { limit: 1_000_000, feeCap: attoFil(100n), premium: attoFil(50n) };
@@ -34,11 +30,8 @@ test('a remotely signed message must be unchanged and have a valid signature', a
 	};
 	for (const [change, tamper] of Object.entries(changes)) {
 		await t.test(change, async (t) => {
-			const node = await scriptedNode({ call: walletAnswers(tamper) });
-			t.after(() => node.close());
-			const components = { clock: systemClock, log: memoryLog(), metrics: memoryMetrics() };
-			const chain = new LotusChain(components, { endpoints: [{ url: node.url }] });
-			t.after(() => chain.close());
+			const [node] = await startNodes(t, { call: walletAnswers(tamper) });
+			const chain = openChain(t, { endpoints: [{ url: node.url }] });
 			const wallet = new RemoteWallet({ chain, verifier: { verifySignature } }, optionsFor(sender));
 			await assert.rejects(wallet.sign(miner, postCall, 7, gas), (error) => isPosterError(error, 'chain-bad-answer'));
 		});

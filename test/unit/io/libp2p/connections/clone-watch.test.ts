@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { nodeId } from '../../../../../src/domain/ids.ts';
 import { CloneWatch } from '../../../../../src/io/libp2p/connections/clone-watch.ts';
 import { readPrivateKey } from '../../../../../src/io/libp2p/libp2p-node.ts';
-import type { Clock } from '../../../../../src/ports/clock.ts';
 import { privateKeyOf } from '../../../../support/libp2p-nodes.ts';
+import { ManualClock } from '../../../../support/manual-clock.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
 
 const peer = nodeId('a member');
@@ -46,27 +46,11 @@ test('a process never signs its own instance id', async () => {
 	assert.equal(await watch.proveTo(Uint8Array.from(watch.instance)), undefined);
 });
 
-/** A manual clock. A timer set by a late timer also starts late. */
-function moved(): { clock: Clock; pass: () => void } {
-	let timers: (() => void)[] = [];
-	const clock: Clock = {
-		...systemClock,
-		after(_ms, run) {
-			timers.push(run);
-			return () => {
-				timers = timers.filter((other) => other !== run);
-			};
-		},
-	};
-	const pass = (): void => {
-		for (const run of timers.splice(0)) run();
-	};
-	return { clock, pass };
-}
-
 test('a self-dial is not a clone even if its second handshake is seen late, but a single handshake is', async () => {
 	const reported: unknown[] = [];
-	const { clock, pass } = moved();
+	const clock = new ManualClock();
+	// Each timer fires late, so one that it sets also starts late.
+	const pass = () => clock.advance(3_600_000);
 	const key = readPrivateKey(await privateKeyOf(1));
 	const watch = new CloneWatch(key, clock, (error) => reported.push(error.meta['seenBy']));
 	for (let round = 0; round < 3; round++) {

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { monoMs } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { ProviderRecords } from '../../../../../src/io/libp2p/dht/provider-records.ts';
+import { ManualClock } from '../../../../support/manual-clock.ts';
 import { memoryMetrics } from '../../../../support/memory-metrics.ts';
-import { systemClock } from '../../../../support/system-clock.ts';
 
 const VALUE = Uint8Array.of(1);
 type Key = Parameters<ProviderRecords['datastore']['put']>[0];
@@ -12,9 +11,9 @@ type Key = Parameters<ProviderRecords['datastore']['put']>[0];
 const key = (text: string): Key => ({ toString: () => text }) as Key;
 
 function setup() {
-	let now = 0;
+	const clock = new ManualClock();
 	const metrics = memoryMetrics();
-	const records = new ProviderRecords({ ...systemClock, now: () => monoMs(now) }, metrics);
+	const records = new ProviderRecords(clock, metrics);
 	const providersOf = async (block: number): Promise<string[]> => {
 		const keys: string[] = [];
 		for await (const found of records.datastore.query({ prefix: prefixOf(block) })) keys.push(found.key.toString());
@@ -24,9 +23,7 @@ function setup() {
 		store: records.datastore,
 		providersOf,
 		refused: (reason: string) => metrics.total('poster_directory_failures_total', { operation: 'store', reason }),
-		pass: (ms: number) => {
-			now += ms;
-		},
+		clock,
 	};
 }
 
@@ -37,16 +34,16 @@ const prefixOf = (block: number): string =>
 const keyOf = (block: number, provider: string): Key => key(`${prefixOf(block)}/${provider}`);
 
 test('a provider record is returned until it expires or is deleted', async () => {
-	const { store, providersOf, pass } = setup();
+	const { store, providersOf, clock } = setup();
 	await store.put(keyOf(1, 'A'), VALUE);
-	pass(1000);
+	clock.advance(1000);
 	await store.put(keyOf(1, 'B'), VALUE);
 	await store.put(keyOf(2, 'C'), VALUE);
 	assert.deepEqual(await providersOf(1), ['A', 'B']);
 	await store.delete(keyOf(1, 'B'));
 	assert.deepEqual(await providersOf(1), ['A']);
 	assert.deepEqual(await providersOf(3), []);
-	pass(limits.directoryValidMs - 999);
+	clock.advance(limits.directoryValidMs - 999);
 	assert.deepEqual(await providersOf(1), []);
 	assert.deepEqual(await providersOf(2), ['C']);
 });

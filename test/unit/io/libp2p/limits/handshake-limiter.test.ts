@@ -1,42 +1,33 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { multiaddr } from '@multiformats/multiaddr';
-import { monoMs } from '../../../../../src/domain/ids.ts';
 import {
 	HandshakeLimiter,
 	REFUSED_HOSTS,
 	REFUSED_PER_HOST,
 	RefusedHosts,
 } from '../../../../../src/io/libp2p/limits/handshake-limiter.ts';
-import { systemClock } from '../../../../support/system-clock.ts';
+import { ManualClock } from '../../../../support/manual-clock.ts';
 
 const { burst, perSecond } = REFUSED_PER_HOST;
 const name = (host: number): string => `10.0.${host >> 8}.${host & 255}`;
 const address = (host: number, port: number) => multiaddr(`/ip4/${name(host)}/tcp/${port}`);
 
-function setup() {
-	let now = 0;
-	const hosts = new HandshakeLimiter({ ...systemClock, now: () => monoMs(now) });
-	const pass = (ms: number): void => {
-		now += ms;
-	};
-	return { hosts, pass };
-}
-
 test('a host with too many failed handshakes is blocked temporarily, on all ports', () => {
-	const { hosts, pass } = setup();
+	const clock = new ManualClock();
+	const hosts = new HandshakeLimiter(clock);
 	for (let port = 1; port <= burst; port += 1) {
 		assert.equal(hosts.allows(name(1)), true);
 		hosts.refused(address(1, port));
 	}
 	assert.equal(hosts.allows(name(1)), false);
 	assert.equal(hosts.allows(name(2)), true);
-	pass(1000 / perSecond);
+	clock.advance(1000 / perSecond);
 	assert.equal(hosts.allows(name(1)), true);
 });
 
 test('a full table evicts the least recently refused host', () => {
-	const { hosts } = setup();
+	const hosts = new HandshakeLimiter(new ManualClock());
 	for (let i = 0; i < burst; i += 1) hosts.refused(address(0, 1));
 	for (let host = 1; host <= REFUSED_HOSTS * 2; host += 1) {
 		hosts.refused(address(host, 1));

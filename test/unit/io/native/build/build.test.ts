@@ -19,14 +19,16 @@ async function endless(t: TestContext, name: string): Promise<EndlessProgram & {
 	return { ...program, root };
 }
 
+function setPath(t: TestContext, path: string): void {
+	const { PATH } = process.env;
+	t.after(() => Object.assign(process.env, { PATH }));
+	process.env['PATH'] = path;
+}
+
 test('a silent build reports progress, and aborting it kills cargo and its compilers', async (t) => {
 	const { root, bin, pids } = await endless(t, 'cargo');
 	await writeFile(join(root, 'Cargo.lock'), '');
-	const path = process.env['PATH'];
-	process.env['PATH'] = `${bin}:${path}`;
-	t.after(() => {
-		process.env['PATH'] = path;
-	});
+	setPath(t, `${bin}:${process.env['PATH']}`);
 	const ending = new AbortController();
 	const reason = new Error('told');
 	t.mock.timers.enable({ apis: ['setInterval'] });
@@ -45,11 +47,7 @@ test('a silent build reports progress, and aborting it kills cargo and its compi
 test('a build for GPUs without nvcc is refused before anything is compiled', async (t) => {
 	const { root, bin, pids } = await endless(t, 'cargo');
 	await writeFile(join(root, 'Cargo.lock'), '');
-	const path = process.env['PATH'];
-	process.env['PATH'] = bin;
-	t.after(() => {
-		process.env['PATH'] = path;
-	});
+	setPath(t, bin);
 	const build = ensureNative({ sources: root, cacheDir: join(root, 'cache'), gpu: 'cuda' });
 	await assert.rejects(build, { code: 'native-no-nvcc', advice: /POSTER_NATIVE_CUDA/ });
 	assert.deepEqual(await pids(), []);
@@ -91,10 +89,6 @@ test('a line of output that is not JSON, such as the banner of a wrapper script,
 	assert.deepEqual(lines, [{ done: 1 }]);
 
 	await writeFile(join(root, 'Cargo.lock'), '');
-	const before = process.env['PATH'];
-	process.env['PATH'] = bin;
-	t.after(() => {
-		process.env['PATH'] = before;
-	});
+	setPath(t, bin);
 	await assert.rejects(ensureNative({ sources: root, cacheDir: root }), { code: 'native-build' });
 });

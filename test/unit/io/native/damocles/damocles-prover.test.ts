@@ -1,7 +1,7 @@
 /** External provers with the frame protocol and the Damocles protocol. */
 import assert from 'node:assert/strict';
 import { mkdir, writeFile } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { isPosterError, PosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, hex32, sectorNumber } from '../../../../../src/domain/ids.ts';
@@ -9,21 +9,18 @@ import { limits } from '../../../../../src/domain/limits.ts';
 import { DAMOCLES_LINES } from '../../../../../src/io/native/damocles/damocles-lines.ts';
 import { damoclesDialect } from '../../../../../src/io/native/damocles/damocles-prover.ts';
 import { FOREIGN_DIALECT, NativeProverSlot } from '../../../../../src/io/native/proving/prover.ts';
-import { NativeChild } from '../../../../../src/io/native/worker/native-child.ts';
 import type { ProofJob } from '../../../../../src/ports/prover.ts';
 import { proverCompliance } from '../../../../compliance/prover.ts';
 import { fakeCommR, fakeProof, fakeVanilla } from '../../../../support/fakes/fake-proofs.ts';
 import { FakeVerifier } from '../../../../support/fakes/fake-prover.ts';
-import { memoryLog } from '../../../../support/memory-log.ts';
 import { patiently } from '../../../../support/patiently.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
 import { temporaryFolder } from '../../../../support/temporary-folder.ts';
+import { FAKES, fakeChild } from '../fake-child.ts';
 
-const FAKES = resolve(import.meta.dirname, '../../../../support/fakes');
 const root = temporaryFolder('poster-external-');
 const never = new AbortController().signal;
 const ignore = (): void => undefined;
-let scratches = 0;
 
 const miner = actorId(1000);
 const statement = {
@@ -41,20 +38,12 @@ for (const entry of ['sealed/s-t01000-1', 'cache/s-t01000-1', 'update/s-t01000-2
 	await mkdir(join(storage, entry), { recursive: true });
 }
 
-type Options = Partial<ConstructorParameters<typeof NativeChild>[1]>;
-
-function child(program: string, args: readonly string[], options: Options = {}): NativeChild {
-	return new NativeChild(
-		{ clock: systemClock, log: memoryLog() },
-		{
-			command: [process.execPath, join(FAKES, program), ...args],
-			env: process.env,
-			scratch: join(root, `scratch-${scratches++}`),
-			nice: 10,
-			...options,
-		},
-	);
+function child(program: string, args: readonly string[], options = {}) {
+	return fakeChild([process.execPath, join(FAKES, program), ...args], systemClock, options).child;
 }
+
+const failedWith = (code: string) => (error: unknown) =>
+	isPosterError(error, 'prover-failed') && error.meta['code'] === code;
 
 proverCompliance('example prover', async () => ({
 	slot: new NativeProverSlot('external-0', child('example-prover.ts', []), systemClock),
@@ -96,7 +85,7 @@ test('an external prover gets the configured TMPDIR', async (t) => {
 	assert.equal((await worker.request({ type: 'ask' }, new Uint8Array(0))).header['tmp'], '/tmp');
 });
 
-function damocles(t: TestContext, behaviour: string, folders = [storage], options: Options = {}) {
+function damocles(t: TestContext, behaviour: string, folders = [storage], options = {}) {
 	const process = child('damocles-prover.ts', [behaviour], { format: DAMOCLES_LINES, ...options });
 	const slot = new NativeProverSlot('external-0', process, systemClock, damoclesDialect(folders));
 	t.after(() => slot.close());
@@ -115,11 +104,7 @@ for (const behaviour of ['array', 'base64']) {
 
 test('a job with remote sectors fails before it reaches a Damocles prover', async (t) => {
 	const { slot } = damocles(t, 'array', [join(root, 'nowhere')]);
-	await assert.rejects(slot.prove(job, ignore, never), (error) => {
-		assert.ok(isPosterError(error, 'prover-failed'));
-		assert.equal(error.meta['code'], 'not-held-here');
-		return true;
-	});
+	await assert.rejects(slot.prove(job, ignore, never), failedWith('not-held-here'));
 });
 
 test('a job can be cancelled while its file lookup hangs', async (t) => {
@@ -145,13 +130,7 @@ test('faults and errors of a Damocles prover cost the job, not the process', asy
 		['error', 'external'],
 	] as const) {
 		const { slot, process } = damocles(t, behaviour);
-		for (let i = 0; i < 2; i++) {
-			await assert.rejects(slot.prove(job, ignore, never), (error) => {
-				assert.ok(isPosterError(error, 'prover-failed'));
-				assert.equal(error.meta['code'], code);
-				return true;
-			});
-		}
+		for (let i = 0; i < 2; i++) await assert.rejects(slot.prove(job, ignore, never), failedWith(code));
 		assert.notEqual(process.pid, undefined);
 	}
 });
@@ -181,11 +160,8 @@ test('cancelling kills a Damocles prover but keeps its slot in service', { timeo
 
 test('a prover with a wrong or late ready line is not used', async (t) => {
 	const chatty = damocles(t, 'chatty');
-	await assert.rejects(chatty.slot.prove(job, ignore, never), (error) => {
-		assert.ok(isPosterError(error, 'prover-unavailable'));
-		assert.match(error.advice ?? '', /window_post processor ready/);
-		return true;
-	});
+	const unready = { name: 'PosterError', code: 'prover-unavailable', advice: /window_post processor ready/ };
+	await assert.rejects(chatty.slot.prove(job, ignore, never), unready);
 	const mute = damocles(t, 'mute', [storage], { readyMs: 50 });
 	await assert.rejects(mute.slot.prove(job, ignore, never), (error) => {
 		assert.ok(isPosterError(error, 'prover-unavailable') && isPosterError(error.cause, 'native-start-timeout'));

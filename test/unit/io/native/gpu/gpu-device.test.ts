@@ -133,6 +133,8 @@ function pair() {
 	return { clock, a, b, first, spare, told, prove, run };
 }
 
+const isOfFirst = ([name]) => name === 'gpu-0';
+
 test('the spare slot is in service only after a proof by the own engine, and raises no alarm', async () => {
 	const { told, first, spare, run } = pair();
 	assert.deepEqual([first.spareOf, spare.spareOf], [undefined, 'gpu-0']);
@@ -225,10 +227,7 @@ test('a deliberate worker exit is not a GPU fault, even after its job has ended'
 		b.end(badJob);
 		await lost;
 	}
-	assert.deepEqual(
-		told.filter(([name]) => name === 'gpu-0'),
-		[],
-	);
+	assert.deepEqual(told.filter(isOfFirst), []);
 });
 
 test('two that die together are proven again one after the other, and only the one that dies alone is blamed', async () => {
@@ -248,10 +247,7 @@ test('two that die together are proven again one after the other, and only the o
 	await bad;
 	assert.deepEqual([a.started, b.started], [3, 2]);
 	// One death of both, one of the bad one: two faults, and then a proof.
-	assert.deepEqual(
-		told.filter(([name]) => name === 'gpu-0'),
-		[],
-	);
+	assert.deepEqual(told.filter(isOfFirst), []);
 });
 
 test('two shared crashes and one single crash count as three faults', async () => {
@@ -266,17 +262,11 @@ test('two shared crashes and one single crash count as three faults', async () =
 		}
 		await Promise.all(both);
 	}
-	assert.deepEqual(
-		told.filter(([name]) => name === 'gpu-0'),
-		[],
-	);
+	assert.deepEqual(told.filter(isOfFirst), []);
 	const last = prove(first);
 	a.end(crash);
 	await assert.rejects(last, crash);
-	assert.deepEqual(
-		told.filter(([name]) => name === 'gpu-0'),
-		[['gpu-0', false, crash]],
-	);
+	assert.deepEqual(told.filter(isOfFirst), [['gpu-0', false, crash]]);
 });
 
 test('a job that waits for the worker is cancelled at once', async () => {

@@ -1,47 +1,29 @@
 /** A slot over one worker: engine reports, cancelling and crash detection. */
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { isPosterError, PosterError } from '../../../../../src/domain/errors.ts';
 import { NativeProverSlot } from '../../../../../src/io/native/proving/prover.ts';
-import { NativeChild } from '../../../../../src/io/native/worker/native-child.ts';
-import type { Clock } from '../../../../../src/ports/clock.ts';
 import type { ProofJob, ProofPhase } from '../../../../../src/ports/prover.ts';
 import { alive } from '../../../../support/descendants.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
-import { memoryLog } from '../../../../support/memory-log.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
 import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
 import { ONE_SECTOR_STATEMENT } from '../../../../support/work-items.ts';
+import { fakeChild, WORKER } from '../fake-child.ts';
 
-const WORKER = resolve(import.meta.dirname, '../../../../support/fakes/native-worker.ts');
 const KNOWN_WITHIN_MS = 1_000;
 const root = temporaryFolder('poster-prover-test-');
 const never = new AbortController().signal;
 const ignore = (): void => undefined;
-let scratches = 0;
 
 const job: ProofJob = { statement: ONE_SECTOR_STATEMENT, spool: { path: join(root, 'spool'), slotOf: () => 0 } };
 
-function slotOf(
-	t: TestContext,
-	behaviour: string | readonly [string, ...string[]],
-	engine = 'stock',
-	clock: Clock = systemClock,
-) {
-	const log = memoryLog();
-	const child = new NativeChild(
-		{ clock, log },
-		{
-			command: typeof behaviour === 'string' ? [process.execPath, WORKER, behaviour, engine] : behaviour,
-			env: process.env,
-			scratch: join(root, `scratch-${scratches++}`),
-			nice: 10,
-			isStoppable: true,
-		},
-	);
+function slotOf(t: TestContext, behaviour: string | readonly string[], engine = 'stock', clock = systemClock) {
+	const command = typeof behaviour === 'string' ? [process.execPath, WORKER, behaviour, engine] : behaviour;
+	const { child, log } = fakeChild(command, clock, { isStoppable: true });
 	t.after(() => child.close());
 	return { slot: new NativeProverSlot('cpu-0', child, clock), child, log };
 }

@@ -1,22 +1,17 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { VanillaRequest } from '../../../../../src/codec/mesh/vanilla.ts';
 import { actorId, hex32, monoMs, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { SilenceWatch } from '../../../../../src/io/native/storage/silence-watch.ts';
 import { NativeVanillaSource, VANILLA_SILENCE_MS } from '../../../../../src/io/native/storage/vanilla-source.ts';
-import { NativeChild } from '../../../../../src/io/native/worker/native-child.ts';
 import type { Clock } from '../../../../../src/ports/clock.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
-import { memoryLog } from '../../../../support/memory-log.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
 import { until } from '../../../../support/until.ts';
 import { fakeManifest } from '../../../../support/work-items.ts';
+import { fakeChild, WORKER } from '../fake-child.ts';
 
-const WORKER = resolve(import.meta.dirname, '../../../../support/fakes/native-worker.ts');
 /** The silence timeout expires after 30 ms. */
 const hasty: Clock = {
 	...systemClock,
@@ -31,27 +26,15 @@ const request: VanillaRequest = {
 	sectors: fakeManifest(1, 2),
 };
 
-async function opened(
-	t: TestContext,
-	behaviour: string,
-	clock: Clock,
-	childClock: Clock = systemClock,
-): Promise<{ child: NativeChild; source: NativeVanillaSource }> {
-	const root = await mkdtemp(join(tmpdir(), 'poster-source-test-'));
-	const child = new NativeChild(
-		{ clock: childClock, log: memoryLog() },
-		{ command: [process.execPath, WORKER, behaviour], env: process.env, scratch: join(root, 'scratch'), nice: 10 },
-	);
+function opened(t: TestContext, behaviour: string, clock: Clock, childClock = systemClock) {
+	const { child } = fakeChild([process.execPath, WORKER, behaviour], childClock);
 	const source = new NativeVanillaSource(child, clock);
-	t.after(async () => {
-		await source.close();
-		await rm(root, { recursive: true, force: true });
-	});
+	t.after(() => source.close());
 	return { child, source };
 }
 
 test('a silent worker is killed and restarted, and its jobs fail', async (t) => {
-	const { child, source } = await opened(t, 'mute', hasty);
+	const { child, source } = opened(t, 'mute', hasty);
 	await child.start();
 	const { pid } = child;
 	const waiting = [1, 2].map(() => Array.fromAsync(source.generate(request, new AbortController().signal)));
@@ -65,7 +48,7 @@ test('a silent worker is killed and restarted, and its jobs fail', async (t) => 
 
 test('a scan may take minutes without the worker being killed', async (t) => {
 	const clock = new ManualClock();
-	const { child, source } = await opened(t, 'mute', clock, clock);
+	const { child, source } = opened(t, 'mute', clock, clock);
 	await child.start();
 	const { pid } = child;
 	const looked = assert.rejects(source.holdings(actorId(1000)), { code: 'vanilla-unavailable' });
@@ -77,50 +60,26 @@ test('a scan may take minutes without the worker being killed', async (t) => {
 	await looked;
 });
 
-/** A manual clock. */
-function moved(): { clock: Clock; advance: (ms: number) => void } {
-	let now = 0;
-	let timers: { at: number; run: () => void }[] = [];
-	const clock: Clock = {
-		...systemClock,
-		now: () => monoMs(now),
-		after: (ms, run) => {
-			const timer = { at: now + ms, run };
-			timers.push(timer);
-			return () => {
-				timers = timers.filter((other) => other !== timer);
-			};
-		},
-	};
-	const advance = (ms: number): void => {
-		now += ms;
-		const due = timers.filter(({ at }) => at <= now);
-		timers = timers.filter(({ at }) => at > now);
-		for (const { run } of due) run();
-	};
-	return { clock, advance };
-}
-
 test('any reply resets the silence timeout, and only waiting jobs are notified', () => {
-	const { clock, advance } = moved();
+	const clock = new ManualClock();
 	const watch = new SilenceWatch(clock, 100);
 	const told: string[] = [];
-	advance(1_000);
+	clock.advance(1_000);
 	const [first] = ['first', 'second'].map((name) => watch.wait(() => told.push(name)));
-	advance(60);
+	clock.advance(60);
 	watch.recordActivity();
-	advance(60);
+	clock.advance(60);
 	assert.deepEqual(told, []);
 	first?.();
-	advance(40);
+	clock.advance(40);
 	assert.deepEqual(told, ['second']);
-	advance(1_000);
+	clock.advance(1_000);
 	assert.deepEqual(told, ['second']);
 });
 
 test('a slow consumer does not get a finished worker killed', async (t) => {
-	const { clock, advance } = moved();
-	const { child, source } = await opened(t, 'sector-5-missing', clock);
+	const clock = new ManualClock();
+	const { child, source } = opened(t, 'sector-5-missing', clock);
 	await child.start();
 	const { pid } = child;
 	const sectors = request.sectors.slice(0, 1).map((sector) => ({ ...sector, number: sectorNumber(5) }));
@@ -128,7 +87,7 @@ test('a slow consumer does not get a finished worker killed', async (t) => {
 	assert.deepEqual((await answers.next()).value, { sector: 5, failure: 'missing', detail: 'no file' });
 	// This round trip ensures that the `done` frame has arrived.
 	await child.request({ type: 'ask' }, new Uint8Array(0));
-	advance(2 * VANILLA_SILENCE_MS);
+	clock.advance(2 * VANILLA_SILENCE_MS);
 	assert.deepEqual(await answers.next(), { done: true, value: undefined });
 	assert.equal(child.pid, pid);
 });

@@ -1,23 +1,21 @@
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { getPriority } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
-import { NATIVE_JOBS, NATIVE_RESTART_MAX_MS, NativeChild } from '../../../../../src/io/native/worker/native-child.ts';
+import { NATIVE_JOBS, NATIVE_RESTART_MAX_MS } from '../../../../../src/io/native/worker/native-child.ts';
 import { NATIVE_STDERR_LINES } from '../../../../../src/io/native/worker/stderr-log.ts';
 import type { WorkerOptions } from '../../../../../src/io/native/worker/worker-process.ts';
-import { memoryLog } from '../../../../support/memory-log.ts';
 import { hurried, systemClock } from '../../../../support/system-clock.ts';
 import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
+import { fakeChild, WORKER } from '../fake-child.ts';
 
-const WORKER = resolve(import.meta.dirname, '../../../../support/fakes/native-worker.ts');
 const NOTHING = new Uint8Array(0);
 const root = temporaryFolder('poster-child-test-');
 
-let scratches = 0;
 type Kind = Pick<WorkerOptions, 'isForeign' | 'isStoppable'>;
 
 function child(t: TestContext, behaviour: string, clock = systemClock, kind: Kind = {}) {
@@ -25,9 +23,7 @@ function child(t: TestContext, behaviour: string, clock = systemClock, kind: Kin
 }
 
 function childOf(t: TestContext, command: readonly [string, ...string[]], clock = systemClock, kind: Kind = {}) {
-	const log = memoryLog();
-	const scratch = join(root, String(scratches++));
-	const native = new NativeChild({ clock, log }, { command, env: process.env, scratch, nice: 10, ...kind });
+	const { child: native, log, scratch } = fakeChild(command, clock, kind);
 	t.after(() => native.close());
 	return { native, log, scratch };
 }
@@ -235,11 +231,7 @@ describe('a native child', { concurrency: 4 }, () => {
 
 	test('a missing command is reported', async (t) => {
 		const { native } = childOf(t, [join(root, 'none')]);
-		await assert.rejects(native.start(), (error: PosterError) => {
-			assert.equal(error.code, 'native-spawn');
-			assert.match(error.advice ?? '', /POSTER_NATIVE/);
-			return true;
-		});
+		await assert.rejects(native.start(), { code: 'native-spawn', advice: /POSTER_NATIVE/ });
 	});
 
 	test('the restart backoff doubles up to its limit', async (t) => {

@@ -1,37 +1,26 @@
 /** Workers that survive SIGKILL because a disk or driver is hung. */
 import assert from 'node:assert/strict';
 import { ChildProcess } from 'node:child_process';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { NativeProverSlot } from '../../../../../src/io/native/proving/prover.ts';
-import { NATIVE_RESTART_MAX_MS, NativeChild } from '../../../../../src/io/native/worker/native-child.ts';
+import { NATIVE_RESTART_MAX_MS } from '../../../../../src/io/native/worker/native-child.ts';
 import { NATIVE_KILL_MS, NATIVE_STOP_MS } from '../../../../../src/io/native/worker/worker-process.ts';
 import type { ProofJob } from '../../../../../src/ports/prover.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
-import { memoryLog } from '../../../../support/memory-log.ts';
 import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
 import { ONE_SECTOR_STATEMENT } from '../../../../support/work-items.ts';
+import { fakeChild, WORKER } from '../fake-child.ts';
 
-const WORKER = resolve(import.meta.dirname, '../../../../support/fakes/native-worker.ts');
 const root = temporaryFolder('poster-unkillable-test-');
-let scratches = 0;
 
 /** The worker is ready, and no signal reaches it until `release` is called. */
 async function hanging(t: TestContext, behaviour: string, isReplaceable: boolean) {
 	const clock = new ManualClock();
-	const child = new NativeChild(
-		{ clock, log: memoryLog() },
-		{
-			command: [process.execPath, WORKER, behaviour],
-			env: process.env,
-			scratch: join(root, String(scratches++)),
-			nice: 10,
-			isReplaceable,
-		},
-	);
+	const { child } = fakeChild([process.execPath, WORKER, behaviour], clock, { isReplaceable });
 	await child.start();
 	const signalled = new Set<ChildProcess>();
 	const kill = t.mock.method(ChildProcess.prototype, 'kill', function (this: ChildProcess) {
