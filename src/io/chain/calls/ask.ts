@@ -15,7 +15,7 @@
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { isRateLimited, isTurnedAway, mayBeRandom } from '../rpc/errors.ts';
-import { isNeeded, type Method } from '../rpc/methods.ts';
+import { isNeeded, isProbe, type Method } from '../rpc/methods.ts';
 import type { Call, Pause, Purpose } from './call-queue.ts';
 import type { RpcEndpoint, RpcRequest } from './rpc-endpoint.ts';
 
@@ -57,9 +57,11 @@ export async function ask<T>(endpoint: RpcEndpoint, request: ChainRequest<T>, si
 			if (signal.aborted || !(error instanceof PosterError)) throw error;
 			const isRandom = mayBeRandom(error) && !request.isAnswer?.(error);
 			// A limiter may also drop the connection, or answer with an error that we do not know.
-			const isRefused = isTurnedAway(error) || (isRandom && health.hasAnswered);
-			if (isRefused) queue.noteFailure(method, error, endpoint.isForCommand);
-			else if (error.code === 'chain-rpc') queue.noteAnswer(method);
+			const mayBeLimit = isRandom && health.hasAnswered;
+			// But an error may concern only one miner, whose repeats must not pause the others. So its call counts once.
+			const counts = error.code !== 'chain-rpc' || isProbe(method) || (attempt === 1 && effort.mayRepeat);
+			if (isTurnedAway(error) || (mayBeLimit && counts)) queue.noteFailure(method, error, endpoint.isForCommand);
+			else if (error.code === 'chain-rpc' && !mayBeLimit) queue.noteAnswer(method);
 			health.noteFailure(method, error, queue.shutMs);
 			// A call with a brief timeout does not show that the method hangs.
 			const isHung = error.code === 'chain-timeout' && effort.timeoutMs >= endpoint.timeoutMs;

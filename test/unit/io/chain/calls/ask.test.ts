@@ -107,9 +107,20 @@ for (const [what, refusal] of Object.entries({
 			served.push(clock.now());
 		});
 		assert.partialDeepStrictEqual(await run(Promise.all(Array.from({ length: 100 }, needed))), { status: 'fulfilled' });
-		assert.ok(calls[0].length < 250, `${calls[0].length} attempts`);
+		// Only first attempts show that an unknown error concerns all calls, so more repeats come before each pause.
+		assert.ok(calls[0].length < (what.includes('not know') ? 500 : 250), `${calls[0].length} attempts`);
 	});
 }
+
+test("one miner's failing state does not delay the calls for the others", async (t) => {
+	const { run, needed, proving, scripts, clock } = open(t, serves);
+	await needed();
+	scripts[0] = only('StateMinerDeadlines', { error: { code: 1, message: 'failed to load state' } });
+	for (let second = 0; second < 60; second++, clock.advance(1_000)) {
+		assert.partialDeepStrictEqual(await run(proving.deadlines(1001, AT)), { status: 'rejected', ms: 0 });
+		assert.partialDeepStrictEqual(await run(Promise.all([needed(), needed()])), { status: 'fulfilled', ms: 0 });
+	}
+});
 
 test('a full node that refuses our token is no alternative, until it accepts it', async (t) => {
 	let refusals = 0;

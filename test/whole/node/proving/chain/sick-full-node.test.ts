@@ -72,6 +72,7 @@ const REFUSALS = {
 		return (_, serve) => (random.chance(200) ? refusal(429, '60') : serve());
 	},
 	'limits our rate with HTTP 503': (clock) => fivePerSecond(clock, refusal(503)),
+	'limits our rate with an unknown error': (clock) => fivePerSecond(clock, FAILURES['JSON-RPC']),
 	'limits our rate while the fallback refuses our token': (clock) => fivePerSecond(clock, refusal(429, '1')),
 };
 
