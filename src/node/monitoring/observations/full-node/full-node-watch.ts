@@ -79,6 +79,8 @@ export class FullNodeWatch {
 	async lookBack(chain: Pick<Chain, 'tipSetByHeight'>): Promise<void> {
 		let child = this.head();
 		if (this.#hasLookedBack || !this.#options.isPublic || child === undefined) return;
+		// A full node that is still syncing may not have reached the fork.
+		if (this.#epochsBehind() > 0) return;
 		const nullRounds: number[] = [];
 		while (nullRounds.length < RECENT_TIPSETS && child.height > 0) {
 			// For a null round, the full node returns the last tipset before it.

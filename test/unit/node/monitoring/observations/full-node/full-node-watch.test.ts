@@ -103,8 +103,10 @@ test('a node that starts on a sparse public chain knows that at once', async () 
 		[3, false, true],
 	]) {
 		const { clock, chain, watch } = setup({ isPublic });
+		chain.height = 200;
+		clock.advance(300 * EPOCH_MS);
+		await watch.lookBack({ tipSetByHeight: () => assert.fail('it waits for the sync') });
 		chain.height = 300;
-		clock.advance(chain.height * EPOCH_MS);
 		await watch.lookBack({ tipSetByHeight: async (height) => ({ height: height - (height % apart) }) });
 		assert.equal(watch.isHealthy, isHealthy, `a tipset in every ${apart} epochs`);
 		await watch.lookBack({ tipSetByHeight: () => assert.fail('it reads them only once') });
