@@ -66,12 +66,18 @@ export function trackRequests(state: DeadlinesContext, usage: Usage): void {
 }
 
 /**
- * A silent member's requests lapse, except those that this node has gathered. The member may only be frozen, and its
- * caller would then have no time for a second proof.
+ * A silent member's requests lapse. But the member may only be frozen, and its caller would then have no time for a
+ * second proof. So this node finishes what it has gathered for a watched miner. In another mode, the mesh's own proofs of
+ * that deadline may need the slot.
  */
-function hasLapsed(state: Uses<'peers' | 'partitions'>, usage: Usage, { from, item }: Listing): boolean {
+function hasLapsed(
+	state: Uses<'peers' | 'partitions' | 'watchedMiners'>,
+	usage: Usage,
+	{ from, item }: Listing,
+): boolean {
 	const partition = state.partitions.get(item.id);
-	if (from === state.config.self || (partition !== undefined && usage.hasGathered(partition))) return false;
+	const isKept = partition !== undefined && usage.hasGathered(partition) && state.watchedMiners.includes(item.miner);
+	if (from === state.config.self || isKept) return false;
 	const peer = state.peers.get(from);
 	return peer?.record == null || isReached(state, recordExpiresAt(peer));
 }

@@ -107,8 +107,17 @@ test('equal requests share one proof, which is cancelled when the last requester
 	assert.equal(bench.state.partitions.size, 0);
 });
 
-test('the requests of a silent member lapse, except one that is gathered', () => {
+test('the requests of a silent member lapse', () => {
 	const bench = chainless();
+	list(bench, 'b', [REQUEST]);
+	deliver(bench, 'disk');
+	assert.equal(of(wait(bench, limits.rankMs - 5000), 'prove-cancel').length, 0);
+	assert.equal(of(wait(bench, 6000), 'prove-cancel').length, 1);
+});
+
+test("a watched miner's gathered request outlasts the silence of its requester", () => {
+	const bench = chainless();
+	bench.give({ type: 'shadow-miners', miners: [], watched: [MINER] });
 	list(bench, 'b', [REQUEST]);
 	deliver(bench, 'disk');
 	list(bench, 'b', [REQUEST, { ...REQUEST, sectorRoot: 'ff'.repeat(32) }]);
