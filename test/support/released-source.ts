@@ -5,8 +5,8 @@ import { join, resolve } from 'node:path';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 
-/** The mixed mesh and the playbook's upgrade use the last. Two benchmarks compare with the others. */
-const COMMITS = { '0.2': 'ed569994', '0.8': '4c7d66c1', '0.16': '45066a8e' };
+/** The mixed mesh and the playbook's upgrade use this release. */
+const COMMITS = { '0.16': '45066a8e' };
 
 export const releasedSource = (version: keyof typeof COMMITS, commit = COMMITS[version]) => ({
 	version,
@@ -24,11 +24,6 @@ export const releasedSource = (version: keyof typeof COMMITS, commit = COMMITS[v
 		this.extract(folder);
 		unpack(commit, folder, '.', ':!test');
 		return join(folder, 'scripts/release.ts');
-	},
-	/** Returns the release's cargo workspace. */
-	extractNative(folder: string): string {
-		unpack(commit, folder, 'native');
-		return join(folder, 'native');
 	},
 });
 
