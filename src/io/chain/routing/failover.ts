@@ -181,6 +181,6 @@ export class Failover {
 	/** Reports a failure seen outside `call`, such as a lost subscription. */
 	leave(endpoint: RpcEndpoint): void {
 		this.#admissions.delete(endpoint);
-		if (this.current === endpoint) this.#current = this.fromCurrent[1] ?? endpoint;
+		if (this.current === endpoint) this.#current = servingFirst(this.fromCurrent.slice(1))[0] ?? endpoint;
 	}
 }
