@@ -39,11 +39,6 @@ export function softwareMaySend(mode: MinerMode['mode'], old: OldWindowPost['sta
 	return mode !== 'active' || old === 'may-send';
 }
 
-/** True if the miner is active while its software may still send. So is a rescued one, because its software may return. */
-export function isChangeOver({ mode }: MinerMode, old: OldWindowPost['state'] | undefined): boolean {
-	return mode === 'active' && softwareMaySend(mode, old);
-}
-
 /** True for the modes in which only another system submits. They need no sender. */
 export function sendsNothing(mode: string | undefined): boolean {
 	return mode === 'watch' || mode === 'shadow';

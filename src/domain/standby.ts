@@ -6,7 +6,7 @@
  */
 import { CHAIN_TIMING } from './chain-timing.ts';
 import { limits } from './limits.ts';
-import { isChangeOver, type MinerMode, type OldWindowPost } from './mode.ts';
+import { type MinerMode, type OldWindowPost, softwareMaySend } from './mode.ts';
 
 /**
  * - `first`: the miner software may skip sectors that the mesh has proven. Or the mesh has already sent one partition
@@ -30,7 +30,7 @@ export function isSetToSendFirst(beforeCloseEpochs: number): boolean {
  */
 export function standbyEpochsOf(setting: MinerMode, old: OldWindowPost['state'] | undefined): number | undefined {
 	if (setting.mode === 'standby') return setting.beforeCloseEpochs;
-	return isChangeOver(setting, old) ? CHAIN_TIMING.challengeWindow - 1 : undefined;
+	return setting.mode === 'active' && softwareMaySend(setting.mode, old) ? CHAIN_TIMING.challengeWindow - 1 : undefined;
 }
 
 /** The first epoch in which the mesh may send. */

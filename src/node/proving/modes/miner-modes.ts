@@ -10,7 +10,7 @@ import { z } from 'zod';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { SoftwareView } from '../../../core/api.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { isChangeOver, type MinerMode, type OldWindowPost } from '../../../domain/mode.ts';
+import { type MinerMode, type OldWindowPost, softwareMaySend } from '../../../domain/mode.ts';
 import type { Tool } from '../../../domain/program-kinds.ts';
 import { hasSender, type Role, type Roster, type RosterMiner } from '../../../domain/roster.ts';
 import { grantedPeers } from '../../base/config/resolve/roles.ts';
@@ -114,7 +114,7 @@ export class MinerModes {
 
 	isChangingOver(entry: RosterMiner): boolean {
 		const setting = this.of(entry);
-		return setting.mode === 'active' && isChangeOver(setting, this.oldWindowPost(entry.miner).state);
+		return setting.mode === 'active' && softwareMaySend(setting.mode, this.oldWindowPost(entry.miner).state);
 	}
 
 	minersIn(mode: MinerMode['mode'], roster: Roster): readonly ActorId[] {
