@@ -5,7 +5,7 @@ import { type DeadlinesState, isRejected, type Partition } from '../deadlines/in
 import type { MembershipState } from '../membership/index.ts';
 import { bestResult, type ProofsState } from '../proofs/index.ts';
 import { inspect, type Runtime } from '../runtime/index.ts';
-import { includedAt, isMissed, messagesFor, type SubmissionState } from '../submission/index.ts';
+import { includedAt, isDead, isMissed, messagesFor, type SubmissionState } from '../submission/index.ts';
 
 type OutcomeContext = Runtime &
 	Pick<MembershipState, 'roster'> &
@@ -27,6 +27,8 @@ export interface Outcome {
 		readonly includedAt: number | null;
 		readonly confirmed: boolean;
 	} | null;
+	/** No message of the mesh can have proven it: there is none, or the chain has refused them. */
+	readonly isUnsent: boolean;
 }
 
 export function outcomeOf(state: OutcomeContext, now: number, partition: Partition): Outcome {
@@ -50,6 +52,7 @@ export function outcomeOf(state: OutcomeContext, now: number, partition: Partiti
 				includedAt: includedAt(message),
 				confirmed: message.status.name === 'confirmed',
 			},
+			isUnsent: message === null || (messages.every(isDead) && messages.some(({ status }) => status.name === 'failed')),
 		};
 	});
 }

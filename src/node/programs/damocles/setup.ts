@@ -75,10 +75,16 @@ export function shareDamoclesSetups(ports: SetupPorts): void {
 			setups.set(miner, { setup: entry === undefined ? unread : setupOf(entry.post), api });
 		}
 		const publishing = [...setups].map(async ([miner, { setup, api }]) => {
-			const awaitsRestart = setup.isOff ? await isStillEnabled(ports, api, miner, signal) : undefined;
+			const last = setupsIn(ports.values)('damocles', miner);
+			const isEnabled = setup.isOff || last.isOff ? await isPosterEnabled(ports, api, miner, signal) : undefined;
+			// After an edit in either direction, the manager may still run with the old setting. While it does not answer, its
+			// last answer holds.
+			const isStillOff = setup.isOff === false && isEnabled === false;
+			const awaitsRestart = setup.isOff ? (isEnabled ?? last.awaitsRestart) : undefined;
 			publishSetup(ports.values, 'damocles', miner, {
 				...setup,
 				...(awaitsRestart !== undefined && { awaitsRestart }),
+				...(isStillOff && { isOff: true, awaitsRestart: true }),
 			});
 		});
 		await Promise.all(publishing);
@@ -87,10 +93,10 @@ export function shareDamoclesSetups(ports: SetupPorts): void {
 
 /**
  * The manager reads its file only at its start or on a signal. `GetMinerConfig` gives the settings that its poster uses
- * (../pkg/chain/miner_api.go:126, poster/poster.go:216). While a manager does not answer, the last answer holds.
+ * (../pkg/chain/miner_api.go:126, poster/poster.go:216). Undefined if a manager does not answer.
  */
-async function isStillEnabled(
-	{ http, values }: SetupPorts,
+async function isPosterEnabled(
+	{ http }: SetupPorts,
 	api: MinerSoftware['api'],
 	miner: ActorId,
 	signal: AbortSignal,
@@ -99,9 +105,7 @@ async function isStillEnabled(
 		new RpcClient(target, http, MANAGER_API).call('GetMinerConfig', [miner], RunningConfig, signal),
 	);
 	const configs = await Promise.all(calls).catch(() => []);
-	return configs.length > 0
-		? configs.some(({ PoSt }) => PoSt.Enabled)
-		: setupsIn(values)('damocles', miner).awaitsRestart;
+	return configs.length > 0 ? configs.some(({ PoSt }) => PoSt.Enabled) : undefined;
 }
 
 /**

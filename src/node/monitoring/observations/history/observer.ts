@@ -134,7 +134,7 @@ export class OutcomeObserver {
 		// A missed partition shows the message that did not land, if we sent one.
 		const message = outcome === 'missed' ? current.message : confirmedMessage;
 		const receipt = notes.receipt?.cid === confirmedMessage?.cid ? notes.receipt : undefined;
-		const isSoftwareProof = outcome === 'posted' && current.message === null;
+		const isSoftwareProof = outcome === 'posted' && current.isUnsent;
 		const includedAt = isSoftwareProof ? seenIncludedAt(notes, item.close) : (confirmedMessage?.includedAt ?? null);
 		const stored = this.#storedRow(partition);
 		return {

@@ -70,7 +70,7 @@ function missingOnChain(
 		// A proof of a deadline that was already open may have been on its way.
 		const open = close - CHAIN_TIMING.challengeWindow;
 		const senders = machines().filter(({ workerFor }) => workerFor === undefined);
-		return open > offEpoch && senders.every(({ failedEpoch }) => open > (failedEpoch ?? -Infinity));
+		return open > offEpoch && senders.every(({ restartEpoch = -Infinity }) => open > restartEpoch);
 	};
 	return notes.some(hasLanded) ? STILL_LANDS : undefined;
 }
@@ -147,8 +147,10 @@ function missingInMachines(
 		else if (!all.some(({ isOff }) => isOff)) unknown.push(address);
 	}
 	if (on.length > 0) return `${name} still has its WindowPoSt on, on ${listText(on, 'machines')}. ${takeOverAdvice}`;
-	if (unknown.length === 0) return undefined;
-	return `The mesh cannot read the tasks of ${name} on ${listText(unknown, 'machines')}. Repair the cause that \`poster-node alerts\` shows, let a member with the [[miner_software]] entry reach their API, or make that entry name the present machines.`;
+	if (unknown.length > 0)
+		return `The mesh cannot read the tasks of ${name} on ${listText(unknown, 'machines')}. Repair the cause that \`poster-node alerts\` shows, let a member with the [[miner_software]] entry reach their API, or make that entry name the present machines.`;
+	if (reports.some((one) => one.unrecorded)) return undefined;
+	return `${name} has not listed its machines. A member with its [[miner_software]] entry must run this release, and reach /debug/service-discovery at its api.`;
 }
 
 function unconfirmed(name: string): string {

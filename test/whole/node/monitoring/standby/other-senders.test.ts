@@ -8,7 +8,7 @@ import { epochsOf } from '../../../../sim/whole/steps/deadline-steps.ts';
 import { complete, layoutOf } from '../../../../sim/whole/steps/monitored.ts';
 import { json, run } from '../../../../sim/whole/steps/operator-steps.ts';
 import { World } from '../../../../sim/whole/world.ts';
-import { LONG } from '../../../../support/sweep.ts';
+import { LONG, SWEPT, sweep } from '../../../../support/sweep.ts';
 
 const { challenge, open, close } = epochsOf(1);
 const EPOCH_MS = 10_000;
@@ -43,20 +43,53 @@ test('a Curio machine that the entry lacks keeps the take-over unfinished while 
 	assert.deepEqual(tokens, []);
 });
 
-test('a proof of software whose config says "off" withdraws the word, until that software restarts', async () => {
-	using world = await create('lotus', {}, { proveMs: 40 * EPOCH_MS });
-	const [lotus] = world.callers;
-	// A variable overrides the file.
-	lotus.writeRepo();
-	Object.assign(lotus, { disablesWindowPost: false, writeRepo: () => undefined });
-	await lotus.restart();
+test('a Curio that never lists its machines keeps the take-over unfinished', async () => {
+	using world = await create('curio');
+	world.callers[0].database.machines.clear();
 	await world.machine('main').start();
-	assert.equal((await takeOverOf(world)).state, 'off');
-	await world.runTo(open + 18);
-	assert.match((await takeOverOf(world)).missing, /^Another program has landed a proof/);
-	lotus.disablesWindowPost = true;
-	await lotus.restart();
-	assert.equal((await takeOverOf(world)).state, 'off');
+	assert.match((await takeOverOf(world)).missing, /^Curio has not listed its machines/);
+});
+
+for (const [mesh, proveMs] of sweep(1, Object.entries({ 'has sent too': EPOCH_MS, 'has no proof': 40 * EPOCH_MS }))) {
+	test(
+		`a proof of software that is "off" withdraws the word until its restart, if the mesh ${mesh}`,
+		SWEPT,
+		async () => {
+			using world = await create('lotus', {}, { proveMs });
+			const [lotus] = world.callers;
+			// A variable overrides the file.
+			lotus.writeRepo();
+			Object.assign(lotus, { disablesWindowPost: false, writeRepo: () => undefined });
+			await lotus.restart();
+			const [ours] = world.chain.fullNodes;
+			ours.around = (method, serve) => (method === 'MpoolPush' ? ours.clock.sleep(EPOCH_MS).then(serve) : serve());
+			await world.machine('main').start();
+			assert.equal((await takeOverOf(world)).state, 'off');
+			await world.runTo(open + 18);
+			assert.match((await takeOverOf(world)).missing, /^Another program has landed a proof/);
+			// A failed probe is no restart.
+			const unblock = world.web.block(world.machine('main').host, lotus.host);
+			await world.epochs(9);
+			unblock();
+			assert.match((await takeOverOf(world)).missing, /^Another program has landed a proof/);
+			lotus.disablesWindowPost = true;
+			await lotus.restart();
+			assert.equal((await takeOverOf(world)).state, 'off');
+		},
+	);
+}
+
+test('on the way back, `mode shadow` waits for the restart of Damocles', LONG, async () => {
+	using world = await create('damocles');
+	const [main, [damocles]] = [world.machine('main'), world.callers];
+	await main.start();
+	await world.runTo(open + 14);
+	setWindowPost(damocles, true);
+	assert.match((await takeOverOf(world)).missing, /has changed since its start/);
+	await run(main, 'mode shadow', 5);
+	await damocles.restart();
+	await takeOverOf(world);
+	await run(main, 'mode shadow');
 });
 
 test('a take-over that is unfinished for a day gives one warning, which its end resolves', LONG, async () => {

@@ -117,10 +117,12 @@ export class MachineWatch {
 		const hasSameSession = session !== undefined && session === before.session;
 		const isFirstRound = this.#clusters === undefined;
 		const hasGap = isFirstRound && isUp && !hasSameSession;
+		const isRestarted = hasChanged && isUp && !hasSameSession;
 		return {
 			...before,
 			isUp,
 			failedEpoch: hasChanged ? epoch : before.failedEpoch,
+			...(isRestarted && { restartEpoch: epoch }),
 			...(hasGap && { watchedEpoch: epoch }),
 			...(session !== undefined && { session }),
 		};
@@ -153,9 +155,11 @@ export class MachineWatch {
 	}
 }
 
-function redated({ failedEpoch, watchedEpoch, ...machine }: SharedMachine, redate: Redate): SharedMachine {
-	const watched = watchedEpoch !== undefined && { watchedEpoch: redate(watchedEpoch) };
-	return { ...machine, failedEpoch: failedEpoch === null ? null : redate(failedEpoch), ...watched };
+function redated(machine: SharedMachine, redate: Redate): SharedMachine {
+	const dated = { ...machine };
+	for (const key of ['failedEpoch', 'restartEpoch', 'watchedEpoch'] as const)
+		if (typeof dated[key] === 'number') dated[key] = redate(dated[key]);
+	return dated;
 }
 
 /** `publish` replaces the -1 with the current epoch. */
