@@ -54,15 +54,15 @@ type Fault = 'blocked' | 'stalled' | 'reset';
 type LinkFacts = Facts<'member-unreachable'>;
 type LinkParts = Needs<'clock' | 'core' | 'mesh' | 'queries' | 'roster' | 'values'>;
 
-interface Link {
+class Link {
 	/** The number of tests in progress. Several steps and `doctor` can test the same link at once. */
-	tests: number;
+	tests = 0;
 	/** What the last test found. Undefined if the link worked, or has not been tested. */
 	fault: Fault | undefined;
 	/** The length of the current series of resets. `onReset` counts it, and the peer's `RESETTING` sets it. */
-	resets: number;
+	resets = 0;
 	/** When this node last saw a reset or was told of one. */
-	lastResetMs: number;
+	lastResetMs = -Infinity;
 	/** When the member's process had started, as of the last reset. Another value at the next reset shows a restart. */
 	startedWallMs: number | undefined;
 }
@@ -205,8 +205,7 @@ export class Links {
 	}
 
 	#linkTo(peer: NodeId): Link {
-		const untested = { tests: 0, fault: undefined, resets: 0, lastResetMs: -Infinity, startedWallMs: undefined };
-		const link = this.#links.get(peer) ?? untested;
+		const link = this.#links.get(peer) ?? new Link();
 		setBounded(this.#links, peer, link, limits.rosterPeers);
 		return link;
 	}

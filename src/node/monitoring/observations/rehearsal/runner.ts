@@ -56,7 +56,7 @@ export interface RunnerPorts extends Needs<'clock' | 'log' | 'alarms' | 'tasks' 
 const MAX_STARTS = 8;
 
 /** What the runner knows about one step. It is kept for as long as a source lists the step. */
-interface Progress {
+class Progress {
 	/** The step as its source last listed it. Each tick replaces it. */
 	step: Step;
 	/** The step's inputs at its last pass or failure. If the current ones differ, the step is due early. */
@@ -64,11 +64,11 @@ interface Progress {
 	/**
 	 * The confirmed result, or null before the first. A pass sets it at once, and a failure only when it is confirmed.
 	 */
-	passed: boolean | null;
+	passed: boolean | null = null;
 	/** When `passed` was last set, even to the same value. Before that, when the step was first listed. */
 	decidedAtMs: number;
 	/** The problems of the last confirmed failure, which are raised as alarms. Empty unless `passed` is false. */
-	problems: readonly Problem[];
+	problems: readonly Problem[] = [];
 	/**
 	 * The failed attempts since the last pass, confirmed or not: their number, when the failure began, and how long the
 	 * latest attempt took. A pass clears it.
@@ -78,6 +78,12 @@ interface Progress {
 	last: { readonly endedAtMs: number; readonly wasDeferred: boolean } | undefined;
 	/** Set while an attempt runs. It is aborted if the step is no longer listed. */
 	running: AbortController | undefined;
+
+	constructor(step: Step, now: number) {
+		this.step = step;
+		this.inputs = step.inputs ?? [];
+		this.decidedAtMs = now;
+	}
 }
 
 /** The current evidence for one miner. */
@@ -147,7 +153,7 @@ export class RehearsalRunner {
 			this.#steps.delete(key);
 		}
 		for (const [key, step] of listed) {
-			const progress = this.#steps.getOrInsertComputed(key, () => untested(step, this.#ports.clock.now()));
+			const progress = this.#steps.getOrInsertComputed(key, () => new Progress(step, this.#ports.clock.now()));
 			progress.step = step;
 			// Real work, such as a proof that has verified, counts as a pass if it is newer than what we know.
 			const { passedMs } = step;
@@ -331,19 +337,6 @@ function passedFor({ step, passed, problems }: Progress, miner: ActorId): boolea
 
 function keyOf({ step, target, variant }: Step): string {
 	return variant === undefined ? `${step}/${target}` : `${step}/${target}/${variant}`;
-}
-
-function untested(step: Step, now: number): Progress {
-	return {
-		step,
-		inputs: step.inputs ?? [],
-		passed: null,
-		decidedAtMs: now,
-		problems: [],
-		failures: undefined,
-		last: undefined,
-		running: undefined,
-	};
 }
 
 function pass(progress: Progress, atMs: number): void {

@@ -48,37 +48,42 @@ export interface StorageStepParts extends StepParts {
 }
 
 /** What a prover remembers about one storage node. */
-interface StorageNode {
+class StorageNode {
 	/** The storage node. Each call of `steps` updates this field and the next two. */
 	member: MemberView;
 	/** The miners that this prover proves, and for which the node has published holdings. */
-	miners: readonly ActorId[];
+	miners: readonly ActorId[] = [];
 	/**
 	 * The node's published holdings for each miner that this prover proves. A new object means that they have changed.
 	 */
 	holdings: readonly unknown[];
 	/** When `holdings` last changed. */
-	holdingsChangedAtMs: number;
+	holdingsChangedAtMs = Number.NEGATIVE_INFINITY;
 	/**
 	 * Counts the changes of `holdings` that came after a quiet interval. It is an input of the step, so each causes a
 	 * test.
 	 */
-	retests: number;
+	retests = 0;
 	/** The number of times that `#sample` has run. It selects the miner whose turn is next. */
-	turns: number;
+	turns = 0;
 	/** The miners whose last sample failed, the oldest failure first. A sample that passes removes its miner. */
-	readonly failures: Map<ActorId, Problem>;
+	readonly failures = new Map<ActorId, Problem>();
 	/** The miners that have not been sampled since another one newly failed. Each is removed when it is sampled. */
-	untestedMiners: Set<ActorId>;
+	untestedMiners = new Set<ActorId>();
 	/** Whether the last attempt that had a result found a problem. The step then does not give way to real fetches. */
-	isFailing: boolean;
+	isFailing = false;
 	/** Since when the step has been giving way to a real fetch. It is cleared when an attempt goes ahead. */
 	waitingSinceMs: number | undefined;
 	/**
 	 * By miner, the challenge that found damaged sectors. It is kept only if the miner has no chain node, because
 	 * nothing else then tracks the damage. It replaces the random sample until it passes or the sectors are removed.
 	 */
-	readonly damaged: Map<ActorId, VanillaRequest>;
+	readonly damaged = new Map<ActorId, VanillaRequest>();
+
+	constructor(member: MemberView, holdings: readonly unknown[]) {
+		this.member = member;
+		this.holdings = holdings;
+	}
 }
 
 export class StorageStep {
@@ -118,7 +123,7 @@ export class StorageStep {
 		const { core, clock, settings } = this.#parts;
 		const holdings = proven.map((miner) => core.holdingsOf(member.id, miner));
 		const miners = proven.filter((_, index) => holdings[index] !== null);
-		const node = this.#nodes.get(member.id) ?? newStorageNode(member, holdings);
+		const node = this.#nodes.get(member.id) ?? new StorageNode(member, holdings);
 		if (holdings.some((held, index) => held !== node.holdings[index])) {
 			// Changed holdings call for an early test. But those of a sealing node change all the time, so a change counts
 			// only after a quiet interval. The regular rounds cover the others.
@@ -271,22 +276,6 @@ export class StorageStep {
 		if (result.ok.size > 0 && !node.damaged.has(miner)) return [];
 		return [{ ...badSectors(node.member.name, miner, failed), miners: [miner] }];
 	}
-}
-
-function newStorageNode(member: MemberView, holdings: readonly unknown[]): StorageNode {
-	return {
-		member,
-		miners: [],
-		holdings,
-		holdingsChangedAtMs: Number.NEGATIVE_INFINITY,
-		retests: 0,
-		turns: 0,
-		isFailing: false,
-		waitingSinceMs: undefined,
-		failures: new Map(),
-		untestedMiners: new Set(),
-		damaged: new Map(),
-	};
 }
 
 /** The problem of a node that cannot read some sectors. It is only a warning, because another copy may exist. */

@@ -15,15 +15,15 @@ export const PROOF_KINDS = [
 export const STATUS = { completed: 1, failed: 2 } as const;
 
 /** The fields of SubmitProofRequest that a PoSt needs. A V1_1 proof does not depend on `partition_index`. */
-export interface ProveRequest {
-	requestId: string;
-	proofKind: number;
-	sectorSize: number;
-	registeredProof: number;
+export class ProveRequest {
+	requestId = '';
+	proofKind = 0;
+	sectorSize = 0;
+	registeredProof = 0;
 	/** Views into the message, so that its 59 MB are not copied. */
-	readonly vanillaProofs: Uint8Array[];
-	minerId: number;
-	randomness: Uint8Array;
+	readonly vanillaProofs: Uint8Array[] = [];
+	minerId = 0;
+	randomness: Uint8Array = new Uint8Array();
 }
 
 /** AwaitProofResponse. */
@@ -60,15 +60,7 @@ export function decodeProveRequest(message: Uint8Array): ProveRequest {
 
 /** A generated decoder could not bound the number of vanilla proofs before it allocates an object for each. */
 function readSubmit(reader: protobuf.Reader): ProveRequest {
-	const request: ProveRequest = {
-		requestId: '',
-		proofKind: 0,
-		sectorSize: 0,
-		registeredProof: 0,
-		vanillaProofs: [],
-		minerId: 0,
-		randomness: new Uint8Array(),
-	};
+	const request = new ProveRequest();
 	const uint64 = (): number => protobuf.util.LongBits.from(reader.uint64()).toNumber(true);
 	while (reader.pos < reader.len) {
 		const tag = reader.uint32();

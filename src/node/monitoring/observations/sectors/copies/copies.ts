@@ -20,10 +20,7 @@ import { CopyMachines, isProxied, type MachineSet } from './copy-machines.ts';
 import { type Failure, Inventory, type PollRequest } from './inventory.ts';
 import { type OwnDisk, ViewChecks } from './view-checks.ts';
 
-export interface Place {
-	readonly node: string;
-	readonly path: string | null;
-}
+export type Place = Pick<PathSummary, 'node' | 'path'>;
 
 export type Copy = Omit<PathSummary, 'sectors' | 'speed' | 'servedBy'>;
 
@@ -31,17 +28,17 @@ export const NONE = 0;
 export const SEVERAL = 0xffff;
 
 /** The usable copies of one page's sectors. Each array is indexed by the sector's offset in the page. */
-export interface PageCopies {
+export class PageCopies {
 	/** Which node has a usable copy: `NONE`, `SEVERAL`, or its position in `inventories` plus one. */
-	readonly node: Uint16Array;
+	readonly node = new Uint16Array(PAGE_SECTORS);
 	/** Which storage has a usable copy: `NONE`, `SEVERAL`, or a number from 1 that stands for its `storageKey`. */
-	readonly storage: Uint16Array;
+	readonly storage = new Uint16Array(PAGE_SECTORS);
 	/** A value of `LAST_COPY`: the state of the copy at `lastSeen`, as its node last reported it. */
-	readonly last: Uint8Array;
+	readonly last = new Uint8Array(PAGE_SECTORS);
 	/** 1 if a usable copy is read without proxy storage. */
-	readonly direct: Uint8Array;
+	readonly direct = new Uint8Array(PAGE_SECTORS);
 	/** The `MachineSet` that all usable copies need. It has no meaning for a sector without one. */
-	readonly needed: Uint32Array;
+	readonly needed = new Uint32Array(PAGE_SECTORS);
 }
 
 /** What the copies on one path of one node have in common. The numbers are those of `PageCopies` and `LastSeen`. */
@@ -70,11 +67,11 @@ export const LAST_COPY = {
 } as const;
 
 /** Where one page's sectors were last usable. Each array is indexed by the sector's offset in the page. */
-interface LastSeen {
+class LastSeen {
 	/** The number of the place (see `#placeNumbers`), or 0 if no node has ever listed the sector. */
-	readonly places: Uint16Array;
+	readonly places = new Uint16Array(PAGE_SECTORS);
 	/** 1 if the copy in that place is known to have been usable. With 0, the place is a guess among the listed copies. */
-	readonly wasUsable: Uint8Array;
+	readonly wasUsable = new Uint8Array(PAGE_SECTORS);
 }
 
 /** The working state of one call of `Copies.page`. Sectors are identified by their offset in the page. */
@@ -142,7 +139,7 @@ export class Copies {
 		const scan: PageScan = {
 			page,
 			machines,
-			copies: emptyPage(),
+			copies: new PageCopies(),
 			lastSeen: this.#lastSeenIn(page),
 			isListed: new Uint8Array(PAGE_SECTORS),
 			failedDisks: this.viewChecks.disksIn(page, machines),
@@ -259,10 +256,7 @@ export class Copies {
 	}
 
 	#lastSeenIn(page: number): LastSeen {
-		return this.#lastSeen.getOrInsertComputed(page, () => ({
-			places: new Uint16Array(PAGE_SECTORS),
-			wasUsable: new Uint8Array(PAGE_SECTORS),
-		}));
+		return this.#lastSeen.getOrInsertComputed(page, () => new LastSeen());
 	}
 
 	#placeNumber({ node, path }: Place): number {
@@ -296,16 +290,6 @@ function failedOffsets({ failed }: Inventory, page: number): ReadonlySet<number>
 	return new Set(
 		failed.flatMap(({ sectors }) => [...sectors.intersect(pageRange(page))].map((sector) => sector % PAGE_SECTORS)),
 	);
-}
-
-function emptyPage(): PageCopies {
-	return {
-		node: new Uint16Array(PAGE_SECTORS),
-		storage: new Uint16Array(PAGE_SECTORS),
-		last: new Uint8Array(PAGE_SECTORS),
-		direct: new Uint8Array(PAGE_SECTORS),
-		needed: new Uint32Array(PAGE_SECTORS),
-	};
 }
 
 /** Takes one listed copy of a sector: updates where the sector was last seen, and counts the copy if it is usable. */
