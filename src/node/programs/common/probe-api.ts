@@ -35,8 +35,11 @@ export interface ApiAnswer {
 	readonly hasFullNode?: boolean;
 }
 
+/** A request to one machine of the miner software. */
+export type AskMachine<T> = (target: RpcTarget, http: Pick<Http, 'post'>, signal: AbortSignal) => Promise<T>;
+
 /**
  * Asks one machine of the miner software whether it can work. Each program implements this, and monitoring calls it in
  * rounds (software-watch.ts). Rejects like `RpcClient.call` if the machine does not answer.
  */
-export type ProbeApi = (target: RpcTarget, http: Pick<Http, 'post'>, signal: AbortSignal) => Promise<ApiAnswer>;
+export type ProbeApi = AskMachine<ApiAnswer>;

@@ -11,12 +11,10 @@ import type { Prices } from '../../../domain/fees.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { PathList, SoftwareTexts } from '../../../domain/setup.ts';
 import type { Challenge } from '../../../domain/work.ts';
-import type { RpcTarget } from '../../../miner-protocols/rpc-client.ts';
-import type { Http } from '../../../ports/http.ts';
 import type { SharedValues } from '../../base/messaging/shared-values.ts';
 import type { ProgramAdapter } from './adapter.ts';
 import type { Discovery } from './discovery.ts';
-import type { ProbeApi, Problem } from './probe-api.ts';
+import type { AskMachine, ProbeApi, Problem } from './probe-api.ts';
 import type { ProgramSetup, SetupPorts } from './setup.ts';
 import type { WorkerSupport } from './workers.ts';
 
@@ -43,9 +41,9 @@ export interface Program {
 	 * Reads the ids of the stores that one of its machines serves to the others, or null if that machine does not tell.
 	 * Absent if it has no such machines.
 	 */
-	readStores?(target: RpcTarget, http: Pick<Http, 'post'>, signal: AbortSignal): Promise<string[] | null>;
+	readonly readStores?: AskMachine<string[] | null>;
 	/** Asks one machine for the `host:port` of all in its cluster. Undefined if it does not tell. */
-	listMachines?(target: RpcTarget, http: Pick<Http, 'post'>, signal: AbortSignal): Promise<string[] | undefined>;
+	readonly listMachines?: AskMachine<string[] | undefined>;
 	/** Why it cannot make this kind of proof without the mesh, if that is for lack of a worker. */
 	missingWorker?(setup: ProgramSetup, kind: 'window' | 'winning'): Problem | undefined;
 	/**

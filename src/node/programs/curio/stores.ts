@@ -5,16 +5,12 @@
  * Curio shows its index only to an admin token. But each machine reports the size of its own stores every 10 s
  * (lib/paths/local.go:697, db_index.go:365), and serves that metric without a token (cmd/curio/rpc/rpc.go:100).
  */
-import { postJson, type RpcTarget } from '../../../miner-protocols/rpc-client.ts';
-import type { Http } from '../../../ports/http.ts';
+import { postJson } from '../../../miner-protocols/rpc-client.ts';
+import type { AskMachine } from '../common/probe-api.ts';
 
 const CAPACITY = /^curio_stor_capacity_bytes\{(.*)\}/gm;
 
-export async function readStores(
-	target: RpcTarget,
-	http: Pick<Http, 'post'>,
-	signal: AbortSignal,
-): Promise<string[] | null> {
+export const readStores: AskMachine<string[] | null> = async (target, http, signal) => {
 	const url = new URL('/debug/metrics', target.href).href;
 	const { status, body } = await postJson({ url, method: 'GET', headers: {} }, signal, http);
 	if (status !== 200) return null;
@@ -24,4 +20,4 @@ export async function readStores(
 		const id = /\bid="([^"]*)"/.exec(labels)?.[1];
 		return id === undefined || isOnlyForSealing ? [] : id;
 	});
-}
+};

@@ -46,18 +46,9 @@ interface ReplicatorOptions {
 	readonly fetchFrom: (from: NodeId, signal: AbortSignal) => Promise<void>;
 }
 
-export const HISTORY_CHANGES: Query<number, Changes<HistoryRow>> = {
-	name: 'history',
-	callers: 'members',
-	request: u53,
-	response: z.object({
-		rows: list(
-			HistoryRow.refine(({ stepMs }) => Object.keys(stepMs ?? {}).length <= MAX_STEPS),
-			limits.historyPage,
-		),
-		cursor: u53,
-	}),
-};
+const ReceivedRow = HistoryRow.refine(({ stepMs }) => Object.keys(stepMs ?? {}).length <= MAX_STEPS);
+const RowChanges = z.object({ rows: list(ReceivedRow, limits.historyPage), cursor: u53 });
+export const HISTORY_CHANGES = query<number, Changes<HistoryRow>>('history', 'members', u53, RowChanges);
 
 export const EVENT_CHANGES = query(
 	'history-events',

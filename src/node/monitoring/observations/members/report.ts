@@ -1,14 +1,11 @@
 /** The response of `GET /nodes`. */
-import type { NodeId } from '../../../../domain/ids.ts';
+import type { ProofEstimate } from '../../../../codec/mesh/record.ts';
+import type { MemberView } from '../../../../core/reader.ts';
 import type { Role } from '../../../../domain/roster.ts';
 import type { Profile } from './profile.ts';
 
 /** The nullable fields are null for a member that has never been heard from. */
-export interface NodeRow {
-	readonly id: NodeId;
-	readonly name: string;
-	readonly site: string;
-	readonly self: boolean;
+export interface NodeRow extends Pick<MemberView, 'id' | 'name' | 'site' | 'self'> {
 	readonly state: 'up' | 'draining' | 'down';
 	/** Set if it is `down` because it has never run. */
 	readonly joining?: true;
@@ -43,13 +40,9 @@ export interface NodeRow {
 
 export type NodeEngine = NonNullable<Profile['engines']>[number];
 
-export interface NodeProofTime {
+export interface NodeProofTime extends Omit<ProofEstimate, 'proofType'> {
 	/** `window 32GiB` */
 	readonly proof: string;
-	readonly device: string;
-	readonly p50Ms: number;
-	readonly p95Ms: number;
-	readonly p99Ms: number;
 }
 
 export interface NodesReport {

@@ -10,22 +10,19 @@
  * move to another node, so later calls return 14. After 240 epochs, or after `forget`, a new pool is drawn.
  */
 import type { CommittedSector } from '../../../../codec/mesh/manifest.ts';
+import type { VanillaRequest } from '../../../../codec/mesh/vanilla.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import { expected, PosterError } from '../../../../domain/errors.ts';
 import { type ActorId, deadlineIndex, hex32, type NodeId, sectorNumber } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
-import type { PoStProofType } from '../../../../domain/proof.ts';
 import type { Random } from '../../../../ports/random.ts';
 import type { ManifestStore } from '../../../proving/chain/manifest-store.ts';
 import { COMMITMENTS, PARTITIONS } from '../sectors/wire.ts';
 import { proofTypeOfMiner, type StepParts } from './parts.ts';
 import { randomSectors, STORED_SECTORS } from './stored-sectors.ts';
 
-export interface SectorPool {
-	readonly proofType: PoStProofType;
-	/** Ascending. */
-	readonly sectors: readonly CommittedSector[];
-}
+/** Its sectors are ascending. */
+export type SectorPool = Pick<VanillaRequest, 'proofType' | 'sectors'>;
 
 export interface PoolParts extends StepParts {
 	readonly manifestStore: Pick<ManifestStore, 'get'>;

@@ -10,31 +10,26 @@
  */
 import { z } from 'zod';
 import { encodeCbor, equalBytes } from '../../../../../codec/cbor.ts';
-import type { Bitfield } from '../../../../../domain/bitfield.ts';
 import type { ActorId, NodeId } from '../../../../../domain/ids.ts';
 import { limits } from '../../../../../domain/limits.ts';
 import type { Log } from '../../../../../ports/log.ts';
 import { list, text } from '../../../../base/messaging/bounds.ts';
 import { bitfield, optional } from '../../../../base/messaging/fields.ts';
-import type { SharedValue, SharedValues, ValueType } from '../../../../base/messaging/shared-values.ts';
+import { expiringValue, type SharedValue, type SharedValues } from '../../../../base/messaging/shared-values.ts';
 import type { Needs } from '../../../../base/node-base.ts';
-import type { Place } from './copies.ts';
-
-export type Loss = Place & { readonly sectors: Bitfield };
 
 /** Sectors per entry of a record. Every release refuses a longer entry. */
 export const LOSS_SECTORS = 4096;
+/** A record must outlast any outage. */
+const RECORD_EPOCHS = 2 ** 30;
+
+const Loss = z.object({ node: text, path: optional, sectors: bitfield(LOSS_SECTORS) });
+export type Loss = Readonly<z.infer<typeof Loss>>;
 
 /**
  * The subject is the miner's actor id. A record cannot suppress an alarm, so it is accepted from a member of any role.
  */
-const LOST_FILES: ValueType<readonly Loss[]> = {
-	name: 'lost-files',
-	schema: list(z.object({ node: text, path: optional, sectors: bitfield(LOSS_SECTORS) }), limits.riskAlarms),
-	// A record must outlast any outage.
-	epochs: 2 ** 30,
-	renew: false,
-};
+const LOST_FILES = expiringValue<readonly Loss[]>('lost-files', RECORD_EPOCHS, list(Loss, limits.riskAlarms));
 
 const TOO_MANY_PLACES =
 	'too many files are lost to record all their paths; note those from `poster-node status` before you restart this node';

@@ -17,6 +17,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { PAGE_SECTORS } from '../../../../../codec/mesh/holdings-page.ts';
 import { Bitfield } from '../../../../../domain/bitfield.ts';
 import { forEachRun } from '../../../../proving/storage/pages.ts';
+import type { PathSummary } from '../api.ts';
 import type { CopyMachines } from './copy-machines.ts';
 import type { Inventory } from './inventory.ts';
 
@@ -24,10 +25,7 @@ import type { Inventory } from './inventory.ts';
 export const SAMPLE_SECTORS = 4;
 
 /** A path on a storage node's own disk. */
-export interface OwnDisk {
-	readonly node: string;
-	readonly path: string | null;
-}
+export type OwnDisk = Pick<PathSummary, 'node' | 'path'>;
 
 /** An absent node, or an unavailable path of a connected one. */
 interface Outage {

@@ -19,11 +19,10 @@ export function fleetPaths(summaries: readonly MinerSummary[]): FleetPath[] {
 		for (const path of paths) {
 			if (path.sectors === 0 && path.problem === null) continue;
 			const key = `${path.node}:${path.path}`;
-			const row = rows.get(key) ?? { ...path, sectors: 0, miners: [] };
+			const row = rows.getOrInsert(key, { ...path, sectors: 0, miners: [] });
 			row.sectors += path.sectors;
 			row.problem ??= path.problem;
 			if (path.sectors > 0) row.miners.push(miner);
-			rows.set(key, row);
 		}
 	}
 	return [...rows.values()].sort((a, b) => Number(a.problem === null) - Number(b.problem === null));
