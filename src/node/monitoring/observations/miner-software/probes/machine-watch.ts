@@ -75,10 +75,10 @@ export class MachineWatch {
 			const stores = await this.#storesIfDue(record, host, target, signal);
 			const unrecorded =
 				server === lister &&
-				((await this.#unrecorded.find(PROGRAMS[record.program], servers, target, signal)) ?? before.unrecorded);
+				((await this.#unrecorded.find(PROGRAMS[record.program], servers, target, signal)) ?? before.unrecorded ?? null);
 			return {
 				...this.#withState(withoutTasks, true, session),
-				...(unrecorded && { unrecorded }),
+				...(unrecorded !== false && { unrecorded }),
 				...(isOff !== undefined && { isOff }),
 				provesFor: record.miners?.filter(proves) ?? [],
 				stores: stores ?? localStores ?? before.stores,
