@@ -18,7 +18,7 @@ export interface Harness extends Stage, Inputs {
 }
 
 /** The tests of other stages, and the gate itself, whose only effect on a stage is its command line. */
-const OTHER_CHECKS = ['**/*.test.ts', '**/*.story', 'scripts/gate/**'];
+const OTHER_CHECKS = ['**/*.test.ts', '**/*.story', 'scripts/gate/**', 'test/long/lotus/**', 'test/long/service/**'];
 const CODE: Inputs = { ignores: [...OTHER_CHECKS, '**/*.md'] };
 const CODE_AND_GUIDES: Inputs = { ...CODE, reads: ['docs/guides/**'] };
 /** For a stage that installs the package, and follows the manual in it. */
@@ -60,7 +60,7 @@ export const HARNESSES: Readonly<Record<string, Harness>> = {
 	},
 	core: simulator('core', 3),
 	whole: { ...simulator('whole', 26), ...CODE_AND_GUIDES },
-	table: { command: 'node test/sim/whole/table/main.ts', ...CODE, minutes: 60 },
+	table: { command: 'node test/sim/whole/table/main.ts', ...CODE, minutes: 56 },
 	native: { command: 'node scripts/test-native.ts --ignored', ...RUST, minutes: 9 },
 	gpu: { command: 'node scripts/test-gpu.ts', files: ['test/gpu/*.test.ts'], ...CODE, needs: GPU_TOOLS, minutes: 12 },
 	interop: {
@@ -69,8 +69,22 @@ export const HARNESSES: Readonly<Record<string, Harness>> = {
 		...CODE,
 		minutes: 9,
 	},
-	service: { command: 'node test/long/service/main.ts', ...PACKAGE, needs: SYSTEMD, rebuildsDist: true, minutes: 28 },
-	lotus: { command: 'node test/long/lotus/main.ts', ...CODE_AND_GUIDES, needs: LOTUS, isAlone: true, minutes: 56 },
+	service: {
+		command: 'node test/long/service/main.ts',
+		...PACKAGE,
+		reads: ['test/long/service/**'],
+		needs: SYSTEMD,
+		rebuildsDist: true,
+		minutes: 28,
+	},
+	lotus: {
+		command: 'node test/long/lotus/main.ts',
+		...CODE,
+		reads: ['docs/guides/**', 'test/long/lotus/**'],
+		needs: LOTUS,
+		isAlone: true,
+		minutes: 56,
+	},
 
 	properties: { ...properties, explore: `env TEST_SEED=$SEED ${properties.command}`, isLongOnly: true, minutes: 4 },
 	mutants: { command: 'node test/long/mutants/run.ts', isLongOnly: true, minutes: 12 },

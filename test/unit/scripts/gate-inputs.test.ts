@@ -103,6 +103,8 @@ test('a change reruns only the stages that it can affect', { skip }, () => {
 	const all = STAGES.map(([name]) => name);
 	assert.deepEqual(rerun('docs/development/benchmarks.md'), []);
 	assert.deepEqual(rerun('test/unit/scripts/gate.test.ts'), []);
+	assert.deepEqual(rerun('test/long/lotus/ladder.ts'), ['lotus']);
+	assert.deepEqual(rerun('test/long/service/fleet.ts'), ['service']);
 	assert.deepEqual(rerun('docs/alarms.md'), ['long', 'service']);
 	assert.deepEqual(rerun('test/e2e/stored-homes.test.ts'), ['processes']);
 	assert.deepEqual(
