@@ -37,6 +37,8 @@ export const WORKER: Stage = { command: 'npm run --silent build:native --', isAl
 
 /** The options of Node's test runner. Only a hung test reaches the timeout. */
 export const RUNNER = [
+	// See src/cli/process/no-fast-api-calls.ts.
+	'--no-turbo-fast-api-calls',
 	'--test',
 	'--test-force-exit',
 	'--test-timeout=1800000',

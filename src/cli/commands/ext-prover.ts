@@ -3,6 +3,7 @@
  * node's control API, and writes the answer to stdout.
  */
 
+import '../process/no-fast-api-calls.ts';
 import { z } from 'zod';
 import { parseJson } from '../../codec/json-read.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';

@@ -8,6 +8,7 @@
  * created the home: its flags were saved in the config, so the config decides from then on (saved-flags.ts).
  */
 import '../process/young-generation.ts';
+import '../process/no-fast-api-calls.ts';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isPosterError } from '../../domain/errors.ts';

@@ -13,7 +13,10 @@ interface Children {
 }
 
 /** With one I/O thread, file operations end in a fixed order. A child inherits no options of the test runner. */
-const CHILD = { execArgv: ['--max-semi-space-size=32'], env: { ...process.env, UV_THREADPOOL_SIZE: '1' } };
+const CHILD = {
+	execArgv: ['--max-semi-space-size=32', '--no-turbo-fast-api-calls'],
+	env: { ...process.env, UV_THREADPOOL_SIZE: '1' },
+};
 
 /** `take` gets each case with its result, which is undefined if the child has crashed. */
 export async function playInChildren({ file, jobs, casesPerProcess }: Children, cases, take): Promise<void> {
