@@ -60,7 +60,7 @@ export const HARNESSES: Readonly<Record<string, Harness>> = {
 	},
 	core: simulator('core', 3),
 	whole: { ...simulator('whole', 26), ...CODE_AND_GUIDES },
-	table: { command: 'node test/sim/whole/table/main.ts', ...CODE, minutes: 56 },
+	table: { command: 'node test/sim/whole/table/main.ts', ...CODE, minutes: 60 },
 	native: { command: 'node scripts/test-native.ts --ignored', ...RUST, minutes: 9 },
 	gpu: { command: 'node scripts/test-gpu.ts', files: ['test/gpu/*.test.ts'], ...CODE, needs: GPU_TOOLS, minutes: 12 },
 	interop: {
