@@ -236,6 +236,7 @@ async function standByDeadWorker(site: Site, notes: Notes): Promise<Deadline> {
 	await addStorageServer(site);
 	const deadline = await nextDeadline(site);
 	assert.deepEqual(pages(), [], 'healthy workers page nobody');
+	assert.doesNotMatch(await site.operator.type('poster-node status'), /not\s+watched|had\s+none/);
 	await storageWorker.kill();
 
 	await landedBy(site, deadline, notes.sender);

@@ -4,13 +4,16 @@
  * Lotus shows a worker's address only as the URL of its stores. A PoSt worker has a store too, unless it was first started
  * with --no-local-storage: its repo, which is only for sealing.
  *
- * Invariant: the admin token goes only to lotus-miner. Every call to a worker is made without a token.
+ * Invariant: the admin token goes only to lotus-miner and to the workers in its index, to which lotus-miner sends such a
+ * token too. A probe needs none.
  */
 import { z } from 'zod';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import { postJson, type RpcClient } from '../../../miner-protocols/rpc-client.ts';
 import type { Http } from '../../../ports/http.ts';
+import { mayReachService } from '../common/listeners.ts';
 import { ProofKind, type Worker, type WorkerList, type WorkerSupport } from '../common/workers.ts';
+import { TASK_TYPES } from './adapter/worker-info.ts';
 import { enabledWorkers } from './workers.ts';
 
 /** A round of probes waits this long for a worker whose machine is off. Lotus itself waits 5 s. */
@@ -29,7 +32,8 @@ export const workerSupport: WorkerSupport = {
 
 /** A worker has no health route. But it refuses a request for a sector file without a token, and does not log that. */
 async function probeWorker(address: string, http: Pick<Http, 'post'>, signal: AbortSignal): Promise<void> {
-	const { status } = await get(`http://${address}/remote/`, http, signal);
+	const url = `http://${address}/remote/`;
+	const { status } = await postJson({ url, method: 'GET', headers: {}, timeoutMs: ANSWER_MS }, signal, http);
 	if (status === 401) return;
 	throw new PosterError('adapter-protocol', `the server at ${address} is not a lotus-worker (HTTP ${status})`, {
 		advice: 'Check which program listens on this address.',
@@ -56,7 +60,7 @@ export async function findWorkers(
 	const describe = async (address: string): Promise<Worker> => ({
 		address,
 		stores: storesByAddress.get(address) ?? [],
-		proofs: await proofsOf(address, rpc.http, signal),
+		proofs: await proofsOf(address, rpc, signal),
 	});
 	const workers = await Promise.all([...storesByAddress.keys()].sort().map(describe));
 	const enabled = await enabledWorkers(rpc, signal);
@@ -71,19 +75,12 @@ function addressOf(text: string): string[] {
 	return url === null ? [] : [`${url.hostname}:${url.port || 80}`];
 }
 
-/**
- * A worker tells its tasks only to an admin token. But it serves Go's pprof routes without one
- * (cmd/lotus-worker/sealworker/rpc.go:50), and one of those returns its command line.
- */
-async function proofsOf(address: string, http: Pick<Http, 'post'>, signal: AbortSignal): Promise<ProofKind[] | null> {
-	const answer = await get(`http://${address}/debug/pprof/cmdline`, http, signal).catch(expected);
-	if (isPosterError(answer) || answer.status !== 200) return null;
-	const args = answer.body.toString().split('\0');
-	const isOn = (kind: ProofKind): boolean =>
-		args.some((arg) => new RegExp(`^--?${kind}post(=(1|t|true))?$`, 'i').test(arg));
-	return ProofKind.options.filter(isOn);
-}
-
-function get(url: string, http: Pick<Http, 'post'>, signal: AbortSignal): ReturnType<typeof postJson> {
-	return postJson({ url, method: 'GET', headers: {}, timeoutMs: ANSWER_MS }, signal, http);
+/** A worker tells its tasks only to an admin token. It gets ours only if it answers like a worker without one. */
+async function proofsOf(address: string, rpc: RpcClient, signal: AbortSignal): Promise<ProofKind[] | null> {
+	const url = `http://${address}`;
+	if (await mayReachService(url)) return null;
+	const tasks = await probeWorker(address, rpc.http, signal)
+		.then(() => rpc.on(url).call('TaskTypes', [], z.record(z.string(), z.unknown()), signal))
+		.catch(expected);
+	return isPosterError(tasks) ? null : ProofKind.options.filter((kind) => TASK_TYPES[kind] in tasks);
 }

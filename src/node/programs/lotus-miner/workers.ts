@@ -91,7 +91,9 @@ export function unwatchedWorkers(setup: ProgramSetup, hasSectorsElsewhere: boole
 function whyUnwatched({ workers, hiddenProofs }: WorkerList, kind: Kind): string[] {
 	const proof = PROOF_NAMES[kind];
 	if (hiddenProofs?.includes(kind))
-		return [`A ${proof} worker of lotus-miner is not watched, because it shows no address or no PoSt flag.`];
+		return [
+			`A ${proof} worker of lotus-miner is not watched, because it shows no address, or did not answer when the workers were last read.`,
+		];
 	// A listed worker that no member has reached gets a sentence of its own.
 	if (workers.some(({ proofs }) => proofs?.includes(kind))) return [];
 	return [`lotus-miner needs a ${proof} worker, and had none when its workers were last read.`];

@@ -124,7 +124,6 @@ export class LotusWorker implements Part {
 			const { status, text, base64 } = this.#miner.server.vanilla(JSON.parse(body.toString()));
 			return { status, body: text ?? Buffer.from(base64, 'base64') };
 		}
-		if (url === '/debug/pprof/cmdline') return { status: 200, body: this.#commandLine().join('\0') };
 		if (url !== '/rpc/v0') return { status: 404, body: '404 page not found\n' };
 		const call = JSON.parse(body.toString());
 		const refuse = (): never => {
@@ -133,10 +132,6 @@ export class LotusWorker implements Part {
 		const methods = Object.entries(this.#methods()).map(([name, run]) => [name, isAdmin ? run : refuse]);
 		const { status, json } = await dispatch('Filecoin', Object.fromEntries(methods), call);
 		return { status, body: JSON.stringify(json) };
-	}
-
-	#commandLine(): string[] {
-		return ['lotus-worker', 'run', ...(this.kind === 'sealing' ? [] : [`--${this.kind}post=true`])];
 	}
 
 	#methods() {

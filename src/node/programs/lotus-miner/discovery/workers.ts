@@ -10,7 +10,7 @@
  * - MINER_API_INFO of each running lotus-worker;
  * - the files `api` and `token` in each lotus-miner repo.
  *
- * Invariant: a token goes only to the address that it was found with.
+ * Invariant: a token goes only to the address that it was found with, and to the workers that the miner there lists.
  */
 
 import { z } from 'zod';

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { dirname, join } from 'node:path';
+import { json } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { createClock } from '../../../../../src/io/observe/clock.ts';
 import { ProxySource } from '../../../../../src/miner-protocols/storage/proxy-source.ts';
@@ -168,33 +169,55 @@ test('the sectors of a storage-only worker are found', async (t) => {
 	assert.match(notes, /Before you download.*--params/);
 });
 
-test('init saves the workers that a miner needs, and sends them no token', async (t) => {
+/** Answers like a lotus-worker on another machine, which does not show its command line. Returns its address. */
+async function lotusWorker(t: TestContext, task: string): Promise<string> {
+	return serve(t, async (request, response) => {
+		if (request.url !== '/rpc/v0') return response.writeHead(request.url === '/remote/' ? 401 : 403).end();
+		const methods =
+			request.headers.authorization === `Bearer ${ADMIN_TOKEN}` ? { TaskTypes: () => ({ [task]: {} }) } : {};
+		response.end(JSON.stringify((await dispatch('Filecoin', methods, await json(request))).json));
+	});
+}
+
+async function serve(t: TestContext, handle): Promise<string> {
+	const server = createServer(handle);
+	await once(server.listen(0, '127.0.0.1'), 'listening');
+	t.after(() => server.close());
+	return `127.0.0.1:${server.address().port}`;
+}
+
+/** `store` is the address of the store with sectors, and `gpu` that of one which is only for sealing. */
+async function initWithWorkers(t: TestContext, store: string, gpu: string) {
 	const { env, methods } = await splitMiner(t);
-	const tokens: unknown[] = [];
-	const worker = async (...flags: string[]): Promise<string> => {
-		const server = createServer(({ headers }, response) => {
-			tokens.push(headers.authorization);
-			response.end(['lotus-worker', 'run', ...flags].join('\0'));
-		});
-		await once(server.listen(0, '127.0.0.1'), 'listening');
-		t.after(() => server.close());
-		return `127.0.0.1:${server.address().port}`;
-	};
-	const [store, gpu] = [await worker('--windowpost=false'), await worker('--windowpost')];
 	methods.StorageInfo = (id) => ({
 		URLs: [`http://${id === 'worker' ? store : gpu}/remote`],
 		CanSeal: id !== 'worker',
 		CanStore: id === 'worker',
 	});
 	const { home, notes } = await init(env);
-	const [{ miner, localStores, workers }] = JSON.parse(readFileSync(join(home, 'software-workers.json'), 'utf8'));
+	const [list] = JSON.parse(readFileSync(join(home, 'software-workers.json'), 'utf8'));
+	return { ...list, notes };
+}
+
+test('init saves the workers that a miner needs', async (t) => {
+	const [store, gpu] = [await lotusWorker(t, 'seal/v0/fetch'), await lotusWorker(t, 'post/v0/windowproof')];
+	const { miner, localStores, workers, notes } = await initWithWorkers(t, store, gpu);
 	assert.deepEqual([miner, localStores], [1002, ['own']]);
 	assert.deepEqual(Object.fromEntries(workers.map(({ address, stores, proofs }) => [address, [stores, proofs]])), {
 		[store]: [['worker'], []],
 		[gpu]: [[], ['window']],
 	});
-	assert.deepEqual(tokens, [undefined, undefined]);
 	assert.match(notes, /needs its workers on 127/);
+});
+
+test("init sends no token to another program at a worker's address", async (t) => {
+	const tokens: unknown[] = [];
+	const other = await serve(t, ({ headers }, response) => {
+		tokens.push(headers.authorization);
+		response.writeHead(404).end();
+	});
+	await initWithWorkers(t, other, other);
+	assert.deepEqual(tokens, [undefined]);
 });
 
 test('a proxy is only for stored sectors that the first node cannot read', async (t) => {
