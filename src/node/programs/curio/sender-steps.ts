@@ -10,7 +10,7 @@
  * (lib/multictladdr/multiaddresses.go:45,59). We advise `config set`, because it parses the layer before it stores it,
  * and `config edit` does not (cmd/curio/config.go).
  *
- * Last comes a restart, because neither command sets the timestamp by which a running Curio notices a change
+ * Last comes a restart. Before v1.29.3, neither command sets the timestamp by which a running Curio notices a change
  * (`changeMonitor` in deps/config/dynamic.go). Only the machines with EnableWindowPost need it, since they choose a
  * proof's address (cmd/curio/tasks/tasks.go:193).
  */

@@ -2,8 +2,8 @@
  * Asks a Curio machine which stores it has attached. The other machines read the sectors in those stores through it
  * (lib/paths/remote_prove.go:108).
  *
- * Curio shows its index only to an admin token. But each machine reports the size of its own stores every 10 s
- * (lib/paths/local.go:697, db_index.go:365), and serves that metric without a token (cmd/curio/rpc/rpc.go:100).
+ * Curio shows its index only to an admin token. But each machine reports the size of its own stores every 6 minutes
+ * (`reportStorage` in lib/paths/local.go), and serves that metric without a token (cmd/curio/rpc/rpc.go:100).
  */
 import { postJson } from '../../../miner-protocols/rpc-client.ts';
 import type { AskMachine } from '../common/probe-api.ts';

@@ -8,6 +8,8 @@ import type { World } from '../world.ts';
 import { type Part, START_MS } from './program.ts';
 
 const PORT = 12300;
+/** From a start until the first report of the stores, since Curio v1.29.0 (lib/paths/local.go:36, index.go:17). */
+const FIRST_REPORT_MS = 360_000;
 
 interface Cluster {
 	readonly world: World;
@@ -92,9 +94,10 @@ export class CurioMachine extends CurioApi implements Part {
 		this.#cluster.onMachineUp(this);
 	}
 
-	/** A store appears with its first report, 10 s after the start (lib/paths/local.go:677, db_index.go:365). */
+	/** A store appears with its first report. The machines that run when the simulation begins send theirs soon. */
 	protected reportedStores(): string[] {
-		if (this.#cluster.world.time.now - this.startedAt.getTime() < 10_000) return [];
+		const startedMs = this.startedAt.getTime();
+		if (this.#cluster.world.time.now < (startedMs === 0 ? 10_000 : startedMs + FIRST_REPORT_MS)) return [];
 		return this.#cluster.world.machines
 			.flatMap(({ disks }) => disks.filter(({ path }) => this.serves(path) && !this.#unlistedAtStart.has(path)))
 			.map(({ path }) => path);

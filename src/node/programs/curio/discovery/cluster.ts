@@ -109,7 +109,7 @@ async function noteUnknownStores(machines: readonly Machine[], findings: Finding
 		if (Array.isArray(stores) && stores.length > 0) return;
 	}
 	findings.notes.push(
-		"Curio's storage is not watched, because no machine names its stores at /debug/metrics. A dead storage machine will only be a warning.",
+		"Curio's storage is not watched, because no machine names its stores at /debug/metrics. Until one does, a dead storage machine is only a warning. Curio names them 6 minutes after its start.",
 	);
 }
 

@@ -64,7 +64,7 @@ export class MachineWatch {
 		const describeServer = async (server: Server, index: number): Promise<SharedMachine> => {
 			const { host, problem, isRefusing = false, idle, isOff, miners, session } = server;
 			const before = previousByAddress.get(host) ?? newMachine(host);
-			// A machine names no stores in the first seconds after its start, so we wait before we ask it again.
+			// Its stores can change with a restart, so we ask for them more often after one.
 			if (problem !== undefined || hasRestarted(before, session)) this.#scheduleStoreReading(host, FIRST_PAUSE_MS);
 			// A machine that only refuses our token is up, and may have got other tasks.
 			const { isOff: _, unrecorded: __, ...withoutTasks } = before;
@@ -72,7 +72,7 @@ export class MachineWatch {
 			if (problem !== undefined) return this.#withState(before, false);
 			const proves = (miner: ActorId): boolean => idle === undefined && (miners?.includes(miner) ?? true);
 			const target = targets[index] as RpcTarget;
-			const stores = await this.#storesIfDue(record, host, target, signal);
+			const stores = await this.#storesIfDue(record, before, target, signal);
 			const unrecorded =
 				server === lister &&
 				((await this.#unrecorded.find(PROGRAMS[record.program], servers, target, signal)) ?? before.unrecorded ?? null);
@@ -135,16 +135,19 @@ export class MachineWatch {
 
 	async #storesIfDue(
 		{ program }: MinerSoftware,
-		host: string,
+		{ address: host, stores: known }: SharedMachine,
 		target: RpcTarget,
 		signal: AbortSignal,
 	): Promise<string[] | undefined> {
 		const { clock, log, http } = this.#ports;
 		const last = this.#storeReadings.get(host);
 		if (last !== undefined && clock.now() < last.dueMs) return undefined;
-		this.#scheduleStoreReading(host, last === undefined ? FIRST_PAUSE_MS : Math.min(2 * last.pauseMs, MAX_PAUSE_MS));
+		const pauseMs = last === undefined ? FIRST_PAUSE_MS : Math.min(2 * last.pauseMs, MAX_PAUSE_MS);
+		this.#scheduleStoreReading(host, pauseMs);
 		const ids = await PROGRAMS[program].readStores?.(target, http, signal).catch(expected);
 		if (!ids || isPosterError(ids)) return undefined;
+		// Curio names no stores for 6 minutes after its start. The pause reaches its maximum only after 7.5 minutes.
+		if (ids.length === 0 && known !== null && pauseMs < MAX_PAUSE_MS) return undefined;
 		if (ids.length > MAX_STORES)
 			log.warn({ host }, `only ${MAX_STORES} stores of this machine are watched; attach the others to another machine`);
 		return ids.map(storeKey).sort().slice(0, MAX_STORES);

@@ -67,7 +67,30 @@ test('the death of a Curio machine that alone serves sectors pages, and its star
 	assert.deepEqual(await faultsAfterDeadline(world), []);
 });
 
-test('that page outlasts a restart of the node, and Curio loses the sectors that it counted', LONG, async () => {
+test('its second death pages too, although Curio has not yet named its stores after the start', async () => {
+	using world = await besideCurio('shadow', { startEpoch: DEADLINE.open - 120 });
+	const [, store] = curioOf(world).machines;
+	store.kill();
+	await expectNext(world, 'critical miner-software-down');
+	store.start();
+	await expectNext(world, 'resolved miner-software-down');
+	await world.epochs(25);
+	assert.doesNotMatch(await statusOf(world), /not watched/);
+	store.kill();
+	await expectNext(world, 'critical miner-software-down');
+});
+
+test('a Curio machine that restarts without its only store no longer counts as serving it', LONG, async () => {
+	using world = await besideCurio('shadow', { startEpoch: DEADLINE.open - 200 });
+	const [, store] = curioOf(world).machines;
+	store.kill();
+	store.stores = [];
+	store.start();
+	await world.epochs(135);
+	assert.match(await statusOf(world), /serves \/b on two is not watched/);
+});
+
+test('the first page outlasts a restart of the node, and Curio loses the sectors it counted', LONG, async () => {
 	using world = await besideCurio('shadow');
 	curioOf(world).machines[1].kill();
 	await expectNext(world, 'critical miner-software-down');
