@@ -79,7 +79,7 @@ export const HARNESSES: Readonly<Record<string, Harness>> = {
 	},
 	lotus: {
 		command: 'node test/long/lotus/main.ts',
-		...CODE,
+		ignores: [...OTHER_CHECKS, '**/*.md', 'test/long/**', 'test/sim/**', 'test/conformance/**', 'bootstrap/ansible/**'],
 		reads: ['docs/guides/**', 'test/long/lotus/**'],
 		needs: LOTUS,
 		isAlone: true,

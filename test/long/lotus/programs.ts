@@ -69,6 +69,8 @@ export class LotusPrograms implements AsyncDisposable {
 			FIL_PROOFS_PARAMETER_CACHE: this.parameters,
 			FIL_PROOFS_PARENT_CACHE: join(this.folder, 'parents'),
 			BELLMAN_NO_GPU: '1',
+			// A `2k` build would soon upgrade to the placeholder of the next network version, which no network runs.
+			LOTUS_XX_HEIGHT: '999999999',
 		};
 		return { cwd: this.folder, env };
 	}
