@@ -10,7 +10,7 @@
  */
 import assert from 'node:assert/strict';
 import { execFile, execFileSync } from 'node:child_process';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
@@ -100,8 +100,10 @@ async function enable(node) {
 	assert.ok(exposure <= MAX_EXPOSURE);
 }
 
+/** It has no timeout, because it may have to compile the worker. */
 async function build(script: string, out: string, ...flags: string[]) {
-	return (await run(process.execPath, script, '--out', out, ...flags)).split('\n').at(-1);
+	const { stdout } = await promisify(execFile)(process.execPath, [script, '--out', out, ...flags]);
+	return stdout.trim().split('\n').at(-1);
 }
 
 async function setUp() {
@@ -262,9 +264,11 @@ async function testPackage() {
 
 async function rollOut() {
 	const source = join(folder, '0.16');
-	// Its script builds a Debian package too, and the extracted source has no commit that names a maintainer.
-	Object.assign(process.env, { DEBFULLNAME: 'poster-node tests', DEBEMAIL: 'tests@example.invalid' });
-	const old = await build(releasedSource('0.16').extractReleaseScript(source), source);
+	const script = releasedSource('0.16').extractReleaseScript(source);
+	// The playbook needs only the archive, and that release cannot build its Debian package beside a GCC from elsewhere.
+	const noPackage = 'export const canBuildPackage = () => false;\nexport const buildPackage = undefined;\n';
+	await writeFile(join(source, 'scripts/debian-package.ts'), noPackage);
+	const old = await build(script, source);
 	runWithHosts('fleet.ts', old, archive);
 }
 
