@@ -33,7 +33,7 @@
         ansible_become: false
       register: fleet_archive_file
 
-    - name: Look at the machine
+    - name: Look at the machine # noqa: risky-shell-pipe
       ansible.builtin.shell: |
         if test -d {{ fleet_release }}; then echo unpacked; fi
         if test -e {{ fleet_home | quote }}/identity.key; then echo joined; fi
