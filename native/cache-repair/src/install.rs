@@ -1,7 +1,7 @@
 //! The work directory of a repair, and the moves from it into the cache directory.
 //!
-//! Unfinished and replaced files live in `poster-repair/` of the storage path. Lotus does not open a path with an unknown entry in
-//! `cache/` (`declareSectors`), and does not fetch a cache directory with an unknown file (`ExtractTar`).
+//! Unfinished and replaced files live in `poster-repair/` of the storage path. Lotus does not fetch a cache directory with an
+//! unknown file (`ExtractTar`). Before 1.39, it does not open a path with an unknown entry in `cache/` (`declareSectors`).
 
 use std::fs::{self, File, Metadata, Permissions, TryLockError};
 use std::io::{self, ErrorKind, Read, Write};

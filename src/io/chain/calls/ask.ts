@@ -58,7 +58,8 @@ export async function ask<T>(endpoint: RpcEndpoint, request: ChainRequest<T>, si
 			const isRandom = mayBeRandom(error) && !request.isAnswer?.(error);
 			// A limiter may also drop the connection, or answer with an error that we do not know.
 			const mayBeLimit = isRandom && health.hasAnswered;
-			// But an error may concern only one miner, whose repeats must not pause the others. So its call counts once.
+			// But an RPC error may concern only one miner, whose repeats must not pause the others. So only a call's first
+			// attempt counts. A probe names no miner, so it always counts.
 			const counts = error.code !== 'chain-rpc' || isProbe(method) || (attempt === 1 && effort.mayRepeat);
 			if (isTurnedAway(error) || (mayBeLimit && counts)) queue.noteFailure(method, error, endpoint.isForCommand);
 			else if (error.code === 'chain-rpc' && !mayBeLimit) queue.noteAnswer(method);

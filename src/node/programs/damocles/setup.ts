@@ -77,8 +77,8 @@ export function shareDamoclesSetups(ports: SetupPorts): void {
 		const publishing = [...setups].map(async ([miner, { setup, api }]) => {
 			const last = setupsIn(ports.values)('damocles', miner);
 			const isEnabled = setup.isOff || last.isOff ? await isPosterEnabled(ports, api, miner, signal) : undefined;
-			// After an edit in either direction, the manager may still run with the old setting. While it does not answer, its
-			// last answer holds.
+			// The manager may still run with the setting from before an edit. If it does not answer, we believe a file that
+			// says "on". With one that says "off", its last answer holds.
 			const isStillOff = setup.isOff === false && isEnabled === false;
 			const awaitsRestart = setup.isOff ? (isEnabled ?? last.awaitsRestart) : undefined;
 			publishSetup(ports.values, 'damocles', miner, {

@@ -79,7 +79,7 @@ export class FullNodeWatch {
 	async lookBack(chain: Pick<Chain, 'tipSetByHeight'>): Promise<void> {
 		let child = this.head();
 		if (this.#hasLookedBack || !this.#options.isPublic || child === undefined) return;
-		// A full node that is still syncing may not have reached the fork.
+		// We look back only once, and a full node that is still syncing would show old tipsets instead of the recent ones.
 		if (this.#epochsBehind() > 0) return;
 		const nullRounds: number[] = [];
 		while (nullRounds.length < RECENT_TIPSETS && child.height > 0) {

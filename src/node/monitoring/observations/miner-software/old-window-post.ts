@@ -149,6 +149,7 @@ function missingInMachines(
 	if (on.length > 0) return `${name} still has its WindowPoSt on, on ${listText(on, 'machines')}. ${takeOverAdvice}`;
 	if (unknown.length > 0)
 		return `The mesh cannot read the tasks of ${name} on ${listText(unknown, 'machines')}. Repair the cause that \`poster-node alerts\` shows, let a member with the [[miner_software]] entry reach their API, or make that entry name the present machines.`;
+	// Only a null shows that a member has asked in vain. A machine that was not asked lacks the field.
 	if (reports.some((one) => one.unrecorded) || !reports.some((one) => one.unrecorded === null)) return undefined;
 	return `${name} has not listed its machines. A member with its [[miner_software]] entry must reach /debug/service-discovery at its api.`;
 }

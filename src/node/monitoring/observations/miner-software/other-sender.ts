@@ -44,7 +44,7 @@ export function landingsIn(rows: readonly HistoryRow[], epoch: number): (miner: 
 	const byMiner = Map.groupBy(posts, ({ miner }) => miner);
 	return (miner) => {
 		const ofMiner = byMiner.get(minerAddress(miner)) ?? [];
-		// A `posted` row has a margin only if a node saw the proof land, and no message of the mesh can have done that.
+		// A `posted` row has a margin only if a node saw the proof land, and the mesh sent none that the chain accepted.
 		const others = ofMiner.filter(({ outcome, marginEpochs }) => outcome === 'posted' && marginEpochs !== null);
 		const lastClose = others.reduce((last, { close }) => Math.max(last, close), -Infinity);
 		// A proof that an outage has delayed says nothing about the usual time.
