@@ -43,31 +43,31 @@ function simulator(name: string, minutes: number): Harness {
 const properties = unitTests(filesImporting('seeded.ts', ['test/{unit,conformance}/**/*.test.ts']));
 
 export const HARNESSES: Readonly<Record<string, Harness>> = {
-	simulations: { ...restOf(simulations(['test/{sim,whole}/**/*.test.ts'])), ...CODE_AND_GUIDES, minutes: 45 },
+	simulations: { ...restOf(simulations(['test/{sim,whole}/**/*.test.ts'])), ...CODE_AND_GUIDES, minutes: 47 },
 	processes: {
 		...restOf(tests('test/{e2e,integration}/**/*.test.ts', 2)),
 		...CODE,
 		reads: ['docs/guides/**', 'docs/development/embedded-chain.md'],
 		isAlone: true,
-		minutes: 17,
+		minutes: 15,
 	},
 	long: {
 		...tests('test/{long,conformance}/**/*.test.ts'),
 		...PACKAGE,
 		reads: ['docs/development/testing.md'],
 		rebuildsDist: true,
-		minutes: 29,
+		minutes: 22,
 	},
 	core: simulator('core', 3),
-	whole: { ...simulator('whole', 26), ...CODE_AND_GUIDES },
-	table: { command: 'node test/sim/whole/table/main.ts', ...CODE, minutes: 60 },
-	native: { command: 'node scripts/test-native.ts --ignored', ...RUST, minutes: 9 },
+	whole: { ...simulator('whole', 33), ...CODE_AND_GUIDES },
+	table: { command: 'node test/sim/whole/table/main.ts', ...CODE, minutes: 59 },
+	native: { command: 'node scripts/test-native.ts --ignored', ...RUST, minutes: 16 },
 	gpu: { command: 'node scripts/test-gpu.ts', files: ['test/gpu/*.test.ts'], ...CODE, needs: GPU_TOOLS, minutes: 12 },
 	interop: {
 		command: 'node test/long/interop/main.ts',
 		options: ['--faults', 'kill', 'empty-mount', '--epochs-left', '8'],
 		...CODE,
-		minutes: 9,
+		minutes: 8,
 	},
 	service: {
 		command: 'node test/long/service/main.ts',
@@ -75,7 +75,7 @@ export const HARNESSES: Readonly<Record<string, Harness>> = {
 		reads: ['test/long/service/**'],
 		needs: SYSTEMD,
 		rebuildsDist: true,
-		minutes: 28,
+		minutes: 33,
 	},
 	lotus: {
 		command: 'node test/long/lotus/main.ts',
