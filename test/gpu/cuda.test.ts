@@ -1,10 +1,10 @@
-/** The CUDA worker on the emulated driver: the self-test, the choice of kernels, and two jobs in flight. */
+/** The CUDA worker on the emulated driver: the self-test, and the choice of kernels. */
 import assert from 'node:assert/strict';
 import { execSync } from 'node:child_process';
 import { readFileSync, statSync } from 'node:fs';
 import { test } from 'node:test';
 import { descendants } from '../support/descendants.ts';
-import { EmulatedGpu, eventually, PASCAL } from './emulated-gpu.ts';
+import { EmulatedGpu, PASCAL } from './emulated-gpu.ts';
 
 const gpu = new EmulatedGpu('cuda');
 
@@ -42,14 +42,9 @@ test('a device fault fails the self-test', async (t) => {
 	await assert.rejects(gpu.selfTest(), { code: 'self-test-failed', message: /out of memory/ });
 });
 
-test('the self-test gets equal proofs from all engines, and the spare slot follows the first proof', async (t) => {
+test('the self-test gets equal proofs from all engines', async () => {
 	const { ownMs, sppark } = await gpu.selfTest();
 	assert.deepEqual(sppark, { ms: sppark.ms, selected: sppark.ms < ownMs });
-	const { spare, prove } = await gpu.start(t);
-	const inService: boolean[] = [];
-	spare.watch((is) => inService.push(is));
-	await prove();
-	assert.deepEqual(inService, [false, true]);
 });
 
 test('the self-test passes on bellperson’s kernels, and rejects sppark’s if they are wrong', async (t) => {
@@ -57,30 +52,6 @@ test('the self-test passes on bellperson’s kernels, and rejects sppark’s if 
 	const { sppark } = await gpu.selfTest();
 	assert.equal(sppark.selected, false);
 	assert.match(sppark.error, /differ/);
-});
-
-test('the next job is synthesized during a proof, and either job survives the other’s cancel', async (t) => {
-	const { spare, steps, prove } = await gpu.start(t);
-	for (const victim of [1, 0]) {
-		steps.length = 0;
-		const stops = [new AbortController(), new AbortController()];
-		const { release, result } = await gpu.hold(() => prove({ signal: stops[0].signal }));
-		const jobs = [result, prove({ slot: spare, signal: stops[1].signal })];
-		await eventually('the next job is prepared', () => steps.includes('gpu-0-ahead synthesis end'));
-		assert.ok(!steps.includes('gpu-0-ahead prove start'), 'the device is busy');
-		stops[victim].abort();
-		await assert.rejects(jobs[victim], { code: 'prover-cancelled' });
-		release();
-		assert.equal((await jobs[1 - victim]).engine, 'own');
-		assert.equal(
-			steps.some((step) => step.endsWith('worker waits')),
-			victim === 0,
-			'only a running job ends the process',
-		);
-	}
-	steps.length = 0;
-	await Promise.all([prove(), prove({ slot: spare })]);
-	assert.ok(steps.indexOf('gpu-0-ahead prove start') > steps.indexOf('gpu-0 prove end'), steps.join());
 });
 
 test('the stock engine redoes a wrong proof of sppark, and also yields to a PoSt of Lotus', async (t) => {

@@ -18,7 +18,7 @@ export async function proveDeadline(t: TestContext, gpu: EmulatedGpu) {
 		native: { gpu_worker: gpu.command },
 	};
 	const roles = ['chain', 'submitter', 'storage', 'prover'] as const;
-	await bench.createMesh(bench.mesh([{ name: 'node', example: 'chain-submitter', roles, slots: 2, config }]));
+	await bench.createMesh(bench.mesh([{ name: 'node', example: 'chain-submitter', roles, slots: 1, config }]));
 	// The start-up benchmark stays in its first kernel until the real partition cancels it.
 	await (await gpu.hold(() => cluster.startNodes(['node'], []))).result;
 	(await gpu.hold(() => bench.mineTo(epochsOf(DEADLINE).challenge))).release();

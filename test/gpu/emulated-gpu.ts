@@ -67,6 +67,11 @@ export class EmulatedGpu {
 		return this.lines('launches').length;
 	}
 
+	/** The memory that sppark holds now. */
+	get usedBytes() {
+		return Number(this.lines('memory-used').at(-1) ?? 0);
+	}
+
 	/** Switches to a copy of the worker, in whose PTX the first `intact` of a kernel has become `damaged`. */
 	damageKernel(name: string, intact: string, damaged: string) {
 		assert.ok(damaged.length <= intact.length);
@@ -150,17 +155,16 @@ export class EmulatedGpu {
 		workers.setMemoryMode(memory);
 		const { slots } = workers;
 		const first = slots[0];
-		const spare = slots.at(-1);
 		const job = await workers.sample(WINDOW_2KIB, never);
 		const steps: string[] = [];
 		/** Proves a half-full partition and verifies the proof. */
 		const prove = async ({ slot = first, signal = never, ...fields } = {}) => {
 			const onPhase = ({ phase, state }) => steps.push(`${slot.name} ${phase} ${state}`);
 			const made = await slot.prove({ ...job, mergePadding: true, ...fields }, onPhase, signal);
-			if (slot === first || slot === spare) report({ device: made.device });
+			if (slot === first) report({ device: made.device });
 			assert.deepEqual(await workers.verifier.verifyPost(job.statement, made.proof), { ok: true });
 			return made;
 		};
-		return { first, spare, slots, steps, prove };
+		return { first, slots, steps, prove };
 	}
 }

@@ -10,7 +10,7 @@ import { EmulatedGpu } from './emulated-gpu.ts';
 async function createProver(t: TestContext, gpu: EmulatedGpu) {
 	const bench = await MeshBench.start(t, [{ id: 1100, deadlines: { 1: [0, 1] } }]);
 	const config = { prover: { slots: [{ kind: 'gpu' }] }, native: { gpu_worker: gpu.command } };
-	const member = { name: 'node', example: 'prover', roles: ['prover'], slots: 2, config };
+	const member = { name: 'node', example: 'prover', roles: ['prover'], slots: 1, config };
 	await bench.createMesh(bench.mesh([member], { rehearsal: { enabled: false } }));
 	const node = bench.cluster.node('node');
 	return {

@@ -1,5 +1,6 @@
 /** sppark's device code runs in the PTX interpreter. The controls damage that code, to show that these tests would notice. */
 import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { proveDeadline } from './deadline.ts';
 import { EmulatedGpu } from './emulated-gpu.ts';
@@ -12,6 +13,40 @@ test('a new card proves a deadline with sppark’s kernels alone, and the proof 
 	assert.deepEqual(gpu.lines('faults'), []);
 	// The CPU would repeat an MSM whose sum is off the curve, and raise this alarm.
 	assert.ok(!alarms.some(({ code }) => code === 'own-prover'));
+});
+
+for (const [vectors, card] of [
+	[3, {}],
+	[0, { 'memory-mib': 128 }],
+]) {
+	test(`a proof with ${vectors} vectors on the card holds nothing there while Lotus proves, and then goes on`, async (t) => {
+		const gpu = new EmulatedGpu('cuda', card);
+		const { prove } = await gpu.start(t);
+		const { release, result } = await gpu.hold(() => prove({ kernels: 'sppark' }));
+		const during = gpu.usedBytes;
+		const lotus = await gpu.lotusPost(t);
+		release();
+		await lotus.hasGpu;
+		const meanwhile = gpu.usedBytes;
+		lotus.end();
+		const made = await result;
+		assert.deepEqual([made.card.vectors, made.alarm], [vectors, undefined]);
+		// The first FFT makes sppark's tables, which it keeps. With the vectors on the host, that FFT is the first step.
+		assert.ok(during > 0 && gpu.usedBytes < 40 * 2 ** 20);
+		assert.equal(meanwhile, vectors === 0 ? gpu.usedBytes : 0);
+	});
+}
+
+test('a hole in the parameter file is not taken for a fault of the card', async (t) => {
+	const gpu = new EmulatedGpu('cuda');
+	const file = gpu.copyParameters();
+	const bytes = readFileSync(file);
+	const { prove } = await gpu.start(t);
+	writeFileSync(file, bytes.fill(0, bytes.length - 192));
+	await assert.rejects(
+		prove({ kernels: 'sppark' }),
+		({ meta, message }) => meta.code === 'bad-params' && message.includes('a point is all zeros'),
+	);
 });
 
 test('control: one instruction that drops its carry makes the proof invalid', async (t) => {

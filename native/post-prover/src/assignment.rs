@@ -4,33 +4,10 @@ use blstrs::Scalar;
 use ff::Field;
 use rayon::prelude::*;
 
-use crate::buffer::Buffer;
 use crate::circuit::assert_rounds;
 use crate::synthesis::{Block, synthesize};
-use crate::trace::Trace;
+use crate::trace::{Trace, Variables};
 use crate::{Circuit, ProveError, Signed};
-
-/// The part of a witness that a GPU needs first. The proof synthesizes the rest when memory for it becomes free.
-pub struct Assignment {
-    /// Values of A and B in each row, padded with zeros to the FFT domain.
-    pub(crate) rows: [Buffer; 2],
-    /// Public inputs, the constant one first.
-    pub(crate) inputs: Vec<Scalar>,
-}
-
-impl Assignment {
-    /// Takes 64 bytes per domain element.
-    pub fn new(circuit: &Circuit, blocks: &[Block<'_>]) -> Result<Self, ProveError> {
-        let row = || Buffer::new::<Scalar>(1 << circuit.log_domain());
-        let (mut a, mut b) = (row()?, row()?);
-        let rows = [a.view_mut(), b.view_mut(), &mut []];
-        let inputs = synthesize_into(circuit, blocks, rows, &mut [])?;
-        Ok(Self {
-            rows: [a, b],
-            inputs,
-        })
-    }
-}
 
 /// Synthesizes the blocks in parallel, pads them with the last one, and returns the public inputs.
 ///
@@ -40,9 +17,8 @@ pub(crate) fn synthesize_into(
     blocks: &[Block<'_>],
     mut rows: [&mut [Scalar]; 3],
     aux: &mut [Signed],
+    on_block: &(dyn Fn() + Sync),
 ) -> Result<Vec<Scalar>, ProveError> {
-    assert_rounds();
-    check_shape(circuit, blocks)?;
     let mut inputs = vec![Scalar::ONE; circuit.inputs()];
     let [mut a, mut b, mut c] = rows
         .each_mut()
@@ -52,13 +28,14 @@ pub(crate) fn synthesize_into(
         .chunks_mut(circuit.block_inputs())
         .map(|inputs| {
             let [a, b, c] = [a.next(), b.next(), c.next()].map(Option::unwrap_or_default);
-            Trace::new(a, b, c, variables.next().unwrap_or_default(), inputs)
+            let variables = Variables::Signed(variables.next().unwrap_or_default());
+            Trace::new(a, b, c, variables, inputs)
         })
         .collect();
     blocks
         .par_iter()
         .zip(traces)
-        .try_for_each(|(block, trace)| synthesize(block, trace))?;
+        .try_for_each(|(block, trace)| synthesize(block, trace).map(|()| on_block()))?;
 
     pad(&mut inputs[1..], circuit.block_inputs(), blocks.len());
     if !aux.is_empty() {
@@ -77,7 +54,9 @@ pub(crate) fn synthesize_into(
     Ok(inputs)
 }
 
-fn check_shape(circuit: &Circuit, blocks: &[Block<'_>]) -> Result<(), ProveError> {
+/// The blocks must pass this before any synthesis.
+pub(crate) fn check_shape(circuit: &Circuit, blocks: &[Block<'_>]) -> Result<(), ProveError> {
+    assert_rounds();
     let Circuit {
         blocks: count,
         challenges,

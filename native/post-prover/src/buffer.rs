@@ -16,10 +16,16 @@ pub(crate) unsafe trait Pod: Copy {}
 
 // SAFETY: each of these is an integer or an array of integers.
 unsafe impl Pod for u8 {}
+unsafe impl Pod for u32 {}
 unsafe impl Pod for Scalar {}
 unsafe impl Pod for Signed {}
 unsafe impl Pod for G1 {}
 unsafe impl Pod for G2 {}
+
+pub(crate) fn bytes<T: Pod>(values: &[T]) -> &[u8] {
+    // SAFETY: `T` is plain data.
+    unsafe { slice::from_raw_parts(values.as_ptr().cast(), size_of_val(values)) }
+}
 
 pub(crate) fn bytes_mut<T: Pod>(values: &mut [T]) -> &mut [u8] {
     // SAFETY: `T` is plain data.

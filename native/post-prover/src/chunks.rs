@@ -7,6 +7,7 @@ use crate::params_file::Query;
 use crate::{Circuit, Density};
 
 /// The scalars that multiply a chunk's points.
+#[derive(Clone)]
 pub(crate) enum Scalars {
     /// The coefficients of h with the same indices as the points.
     Quotient,
@@ -30,26 +31,67 @@ impl Chunk {
     pub(crate) fn is_continued_by(&self, next: &Self) -> bool {
         self.query == next.query && discriminant(&self.scalars) == discriminant(&next.scalars)
     }
+
+    pub(crate) fn bytes(&self) -> usize {
+        self.points.len() * self.query.point_bytes()
+    }
+
+    /// Where its scalars lie among all of their kind. For sector blocks, the range includes the variables that have no point.
+    pub(crate) fn values(&self, circuit: &Circuit) -> Range<usize> {
+        match &self.scalars {
+            Scalars::Blocks(blocks) => {
+                blocks.start * circuit.block_aux()..blocks.end * circuit.block_aux()
+            }
+            _ => self.points.clone(),
+        }
+    }
+
+    /// How many of its blocks equal an earlier one in this chunk, if the padding starts at block `distinct`.
+    pub(crate) fn copies_from(&self, distinct: usize) -> usize {
+        match &self.scalars {
+            Scalars::Blocks(blocks) => blocks.end.saturating_sub(distinct.max(blocks.start + 1)),
+            _ => 0,
+        }
+    }
+
+    /// Cuts it into parts of at most `bytes`, but keeps sector blocks whole. The parts keep its index.
+    pub(crate) fn parts(&self, bytes: usize) -> impl Iterator<Item = Self> {
+        let units = match &self.scalars {
+            Scalars::Blocks(blocks) => blocks.len(),
+            _ => self.points.len(),
+        };
+        let width = self.points.len() / units;
+        let longest = bytes / (width * self.query.point_bytes());
+        split(units, longest).map(move |part| Self {
+            index: self.index,
+            query: self.query,
+            points: self.points.start + part.start * width..self.points.start + part.end * width,
+            scalars: match &self.scalars {
+                Scalars::Blocks(blocks) => {
+                    Scalars::Blocks(blocks.start + part.start..blocks.start + part.end)
+                }
+                other => other.clone(),
+            },
+        })
+    }
+}
+
+/// The [values](Chunk::values) of consecutive chunks of one query.
+pub(crate) fn span_values(span: &[Chunk], circuit: &Circuit) -> Range<usize> {
+    span[0].values(circuit).start..span[span.len() - 1].values(circuit).end
 }
 
 /// Chunks of at most `bytes`, in file order and without b_g1. A chunk of private variables holds whole sector blocks.
 pub(crate) fn plan(circuit: &Circuit, bytes: usize) -> Vec<Chunk> {
     let density = Density::of(circuit);
-    let mut chunks = Vec::new();
-    let mut push = |query: Query, points: Range<usize>, scalars| {
-        chunks.push(Chunk {
-            index: chunks.len(),
-            query,
-            points,
-            scalars,
-        });
+    let whole = |query, points, scalars| Chunk {
+        index: 0,
+        query,
+        points,
+        scalars,
     };
-    for points in split(
-        (1 << circuit.log_domain()) - 1,
-        bytes / Query::H.point_bytes(),
-    ) {
-        push(Query::H, points, Scalars::Quotient);
-    }
+    let h = 0..(1 << circuit.log_domain()) - 1;
+    let mut chunks = Vec::from_iter(whole(Query::H, h, Scalars::Quotient).parts(bytes));
     for (query, inputs, per_block) in [
         (Query::L, 0, circuit.block_aux()),
         (Query::A, circuit.inputs(), density.a.len()),
@@ -57,12 +99,13 @@ pub(crate) fn plan(circuit: &Circuit, bytes: usize) -> Vec<Chunk> {
         (Query::BG2, 1, density.b.len()),
     ] {
         if inputs > 0 {
-            push(query, 0..inputs, Scalars::Inputs);
+            chunks.push(whole(query, 0..inputs, Scalars::Inputs));
         }
-        for blocks in split(circuit.blocks, bytes / (per_block * query.point_bytes())) {
-            let points = inputs + blocks.start * per_block..inputs + blocks.end * per_block;
-            push(query, points, Scalars::Blocks(blocks));
-        }
+        let points = inputs..inputs + circuit.blocks * per_block;
+        chunks.extend(whole(query, points, Scalars::Blocks(0..circuit.blocks)).parts(bytes));
+    }
+    for (index, chunk) in chunks.iter_mut().enumerate() {
+        chunk.index = index;
     }
     chunks
 }

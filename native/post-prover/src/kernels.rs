@@ -1,8 +1,9 @@
-//! Runs the FFTs and MSMs of a proof on a GPU.
+//! What a proof gets of a GPU, and the calls of a proof whose vectors are on the host.
 //!
-//! Each kernel call handles one FFT or one chunk of points, so the proof can release the GPU every few seconds.
+//! Each such call handles one FFT or one chunk of points, and leaves nothing on the card. So the proof can give way between any two.
 
 use std::slice;
+use std::time::{Duration, Instant};
 
 use blst::{blst_p1, blst_p2};
 use blstrs::{G1Affine, G2Affine, Scalar};
@@ -10,12 +11,39 @@ use rayon::prelude::*;
 
 use crate::arithmetic::Curve;
 use crate::buffer::Buffer;
-use crate::chunks::plan;
 use crate::msm::Terms;
-use crate::params_file::Query;
-use crate::{Circuit, Exponent, Fft, G1, G2, Options, ProveError};
+use crate::{Address, Card, CardResult, Exponent, Fft, G1, G2, ProveError};
 
-/// The operations that run on a GPU. An error is the driver's message.
+/// The GPU of one proof.
+pub struct Gpu<'a> {
+    /// For a proof whose vectors are on the host.
+    pub kernels: &'a mut dyn Kernels,
+    /// The same GPU, if its kernels can also work on vectors in its own memory.
+    pub card: Option<&'a dyn Card>,
+    /// Decides when the proof may use the GPU.
+    pub turns: &'a dyn Turns,
+}
+
+/// Shares a GPU with other proofs.
+pub trait Turns {
+    /// Whether another proof needs the GPU now.
+    fn must_give_way(&self) -> bool;
+    /// Gives way if it must, and blocks until it is this proof's turn. The proof holds nothing on the GPU meanwhile.
+    fn wait_for_turn(&self);
+}
+
+/// How a proof has used its GPU.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct CardUse {
+    /// The time in the GPU's calls.
+    pub busy: Duration,
+    /// The memory that it held on the card. `None` if its vectors were on the host.
+    pub peak_bytes: Option<usize>,
+    /// The vectors of the domain's size that stayed on the card.
+    pub vectors: usize,
+}
+
+/// The operations that run on a GPU, with operands in the host's memory. An error is the driver's message.
 pub trait Kernels {
     /// Whether merging equal scalars on the host saves more time than it costs.
     fn wants_merged_terms(&self) -> bool;
@@ -27,21 +55,6 @@ pub trait Kernels {
     fn msm_g2(&mut self, points: &[G2Affine], scalars: Vec<Exponent>) -> Result<blst_p2, String>;
 }
 
-impl Circuit {
-    /// The number of terms in each MSM that a GPU gets, in G1 and in G2, if no terms are merged.
-    pub fn gpu_msm_lengths(&self) -> (Vec<usize>, Vec<usize>) {
-        let mut in_g1 = Vec::new();
-        let mut in_g2 = Vec::new();
-        for chunk in plan(self, Options::default().chunk_bytes) {
-            match chunk.query {
-                Query::BG2 => in_g2.push(chunk.points.len()),
-                _ => in_g1.push(chunk.points.len()),
-            }
-        }
-        (in_g1, in_g2)
-    }
-}
-
 /// A group that has an MSM kernel.
 pub(crate) trait OnGpu: Curve {
     fn msm(
@@ -49,6 +62,13 @@ pub(crate) trait OnGpu: Curve {
         points: &[Self],
         scalars: Vec<Exponent>,
     ) -> Result<Self::Sum, String>;
+
+    fn msm_on_card(
+        card: &dyn Card,
+        points: Address,
+        scalars: Address,
+        count: usize,
+    ) -> CardResult<Self::Sum>;
 }
 
 impl OnGpu for G1 {
@@ -60,6 +80,15 @@ impl OnGpu for G1 {
         // SAFETY: both types are a `blst_p1_affine`.
         let points = unsafe { slice::from_raw_parts(points.as_ptr().cast(), points.len()) };
         kernels.msm_g1(points, scalars)
+    }
+
+    fn msm_on_card(
+        card: &dyn Card,
+        points: Address,
+        scalars: Address,
+        count: usize,
+    ) -> CardResult<Self::Sum> {
+        card.msm_g1(points, scalars, count)
     }
 }
 
@@ -73,19 +102,31 @@ impl OnGpu for G2 {
         let points = unsafe { slice::from_raw_parts(points.as_ptr().cast(), points.len()) };
         kernels.msm_g2(points, scalars)
     }
+
+    fn msm_on_card(
+        card: &dyn Card,
+        points: Address,
+        scalars: Address,
+        count: usize,
+    ) -> CardResult<Self::Sum> {
+        card.msm_g2(points, scalars, count)
+    }
 }
 
-/// The GPU of one proof.
-pub(crate) struct Gpu<'a> {
+/// Calls the kernels, each in its turn.
+pub(crate) struct GpuCalls<'a> {
     pub(crate) kernels: &'a mut dyn Kernels,
-    /// Called before each FFT and each chunk, while no kernel runs.
-    pub(crate) before_step: &'a mut dyn FnMut(),
+    pub(crate) turns: &'a dyn Turns,
+    pub(crate) busy: &'a mut Duration,
 }
 
-impl Gpu<'_> {
+impl GpuCalls<'_> {
+    pub(crate) fn wants_merged_terms(&self) -> bool {
+        self.kernels.wants_merged_terms()
+    }
+
     pub(crate) fn fft(&mut self, values: &mut [Scalar], fft: Fft) -> Result<(), ProveError> {
-        (self.before_step)();
-        self.kernels.fft(values, fft).map_err(ProveError::Device)
+        self.call(|kernels| kernels.fft(values, fft))
     }
 
     /// Lays out a chunk's terms as two flat arrays, and sums them.
@@ -93,19 +134,28 @@ impl Gpu<'_> {
         &mut self,
         points: &[P],
         terms: &[Terms<'_, P>],
+        are_merged: bool,
     ) -> Result<P::Sum, ProveError> {
-        (self.before_step)();
         // Merging adds terms of its own. Other terms have the chunk's points in order, in runs of equal length.
-        let sum = if self.kernels.wants_merged_terms() && terms.len() > 1 {
+        if are_merged && terms.len() > 1 {
             let (points, scalars) = without_zeros(terms)?;
-            P::msm(self.kernels, points.view(), scalars)
-        } else {
-            let width = terms[0].scalars.len();
-            let exponent = |index: usize| terms[index / width].scalars[index % width].exponent();
-            let scalars = (0..points.len()).into_par_iter().map(exponent).collect();
-            P::msm(self.kernels, points, scalars)
-        };
-        sum.map_err(ProveError::Device)
+            return self.call(|kernels| P::msm(kernels, points.view(), scalars));
+        }
+        let width = terms[0].scalars.len();
+        let exponent = |index: usize| terms[index / width].scalars[index % width].exponent();
+        let scalars = (0..points.len()).into_par_iter().map(exponent).collect();
+        self.call(|kernels| P::msm(kernels, points, scalars))
+    }
+
+    fn call<T>(
+        &mut self,
+        call: impl FnOnce(&mut dyn Kernels) -> Result<T, String>,
+    ) -> Result<T, ProveError> {
+        self.turns.wait_for_turn();
+        let start = Instant::now();
+        let result = call(self.kernels);
+        *self.busy += start.elapsed();
+        result.map_err(ProveError::Device)
     }
 }
 

@@ -71,19 +71,25 @@ impl Parameters {
         }))
     }
 
+    /// Whether the first proof leaves the decoded points in memory.
+    pub(crate) fn keeps_points(&self) -> bool {
+        self.options.memory == Memory::Resident && self.circuit.is_winning()
+    }
+
     /// Starts reading at once, so that `consume` can do other work before it takes the first chunk. `on_progress` is called from any
     /// thread during reading and decoding.
     pub(crate) fn with_chunks<R>(
         &self,
         file: Option<&ParamsFile>,
+        chunks: &[&Chunk],
         on_progress: &(dyn Fn() + Sync),
         consume: impl FnOnce(&mut dyn Iterator<Item = Loaded>) -> R,
     ) -> R {
         // The kernel clears each new page, and a hypervisor may have to supply it first. So a chunk takes the memory of the latest one
         // that the prover has finished.
         let mut recent: [Option<Arc<Buffer>>; CHUNKS_AHEAD + 1] = Default::default();
-        let loads = self.chunks.iter().map(move |chunk| {
-            let place = &mut recent[chunk.index % (CHUNKS_AHEAD + 1)];
+        let loads = chunks.iter().enumerate().map(move |(position, chunk)| {
+            let place = &mut recent[position % (CHUNKS_AHEAD + 1)];
             let spent = place.take().and_then(Arc::into_inner);
             let points = self.load(file, chunk, spent, on_progress)?;
             Ok(Arc::clone(place.insert(points)))
@@ -118,18 +124,22 @@ impl Parameters {
             on_progress,
         )?;
         let points = Arc::new(points);
-        if self.options.memory == Memory::Resident {
-            kept.get_or_init(|| self.keep(file, chunk, &points));
+        if self.keeps_points() {
+            kept.get_or_init(|| Kept::Points(Arc::clone(&points)));
         }
+        self.pin(Some(file), chunk);
         Ok(points)
     }
 
-    fn keep(&self, file: &ParamsFile, chunk: &Chunk, points: &Arc<Buffer>) -> Kept {
-        if self.circuit.is_winning() {
-            return Kept::Points(Arc::clone(points));
-        }
-        Kept::Pages {
-            _pinned: file.pin(chunk.query, &chunk.points),
+    /// A resident prover keeps the pages of a chunk that it has read, unless it keeps the decoded points.
+    pub(crate) fn pin(&self, file: Option<&ParamsFile>, chunk: &Chunk) {
+        if let Some(file) = file
+            && self.options.memory == Memory::Resident
+            && !self.keeps_points()
+        {
+            self.kept[chunk.index].get_or_init(|| Kept::Pages {
+                _pinned: file.pin(chunk.query, &chunk.points),
+            });
         }
     }
 }

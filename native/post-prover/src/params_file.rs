@@ -14,8 +14,8 @@ use memmap2::{Mmap, MmapOptions};
 use crate::buffer::{Buffer, Pod, bytes_mut};
 use crate::error::{ProveError, bad_parameters};
 use crate::group::{Affine, G1, G2};
-use crate::read_ahead::for_each_piece;
-use crate::{Arithmetic, Circuit, base_field, ifma};
+use crate::read_ahead::{for_each_piece, readers};
+use crate::{Arithmetic, Circuit, Group, base_field, ifma};
 
 const G1_BYTES: usize = size_of::<G1>();
 const G2_BYTES: usize = size_of::<G2>();
@@ -38,6 +38,13 @@ pub(crate) enum Query {
 
 impl Query {
     const ALL: [Self; 5] = [Self::H, Self::L, Self::A, Self::BG1, Self::BG2];
+
+    pub(crate) fn group(self) -> Group {
+        match self {
+            Self::BG2 => Group::G2,
+            _ => Group::G1,
+        }
+    }
 
     pub(crate) fn point_bytes(self) -> usize {
         match self {
@@ -118,6 +125,18 @@ impl ParamsFile {
         Ok(buffer)
     }
 
+    /// Reads the bytes of these points from `start` on, without decoding them.
+    pub(crate) fn read_encoded(
+        &self,
+        query: Query,
+        points: &Range<usize>,
+        start: usize,
+        bytes: &mut [u8],
+    ) -> Result<(), ProveError> {
+        let offset = self.offset(query, points) + start;
+        Ok(self.file.read_exact_at(bytes, offset as u64)?)
+    }
+
     /// Keeps the pages of these points in the page cache, which all processes share, until the result is dropped.
     ///
     /// The pages are locked if `RLIMIT_MEMLOCK` allows it. Otherwise the kernel may evict them, and the next proof reads the disk.
@@ -144,7 +163,7 @@ impl ParamsFile {
     ) -> Result<(), ProveError> {
         let piece = READ_BYTES / size_of::<P>();
         let pieces = points.chunks_mut(piece).enumerate();
-        for_each_piece(pieces, |(index, points)| {
+        for_each_piece(readers(), pieces, |(index, points)| {
             let offset = offset + index * piece * size_of::<P>();
             self.file.read_exact_at(bytes_mut(points), offset as u64)?;
             on_read();

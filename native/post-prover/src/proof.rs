@@ -12,6 +12,7 @@ use blstrs::Scalar;
 use ff::{Field, PrimeField};
 use rand::rngs::OsRng;
 
+use crate::CardUse;
 use crate::group::{Affine, G1, G2};
 use crate::params_file::Key;
 
@@ -25,6 +26,8 @@ pub struct Proof {
     pub bytes: [u8; PROOF_BYTES],
     /// Describes a wrong result that blst had to compute again.
     pub fault: Option<String>,
+    /// `None` on a CPU.
+    pub card: Option<CardUse>,
 }
 
 /// The blinding factors of one proof.

@@ -1,26 +1,25 @@
-//! One Groth16 proof on a CPU or a GPU: synthesis, FFTs, MSMs and the final three points.
-//!
-//! Synthesis is about 1 % of a proof, so it runs three times: for A and B, for C, and for the variables. The prover then never holds
-//! more than two vectors of the domain's size. With the two chunks that are read meanwhile, that is up to 11 GB at 32 GiB.
+//! One Groth16 proof on a CPU or a GPU: chooses the device, and assembles the final three points.
 
 use std::path::Path;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::slice;
 
-use blstrs::Scalar;
-
-use crate::assignment::synthesize_into;
-use crate::buffer::Buffer;
-use crate::chunk_sum::{ChunkSource, ChunkSums, work};
+use crate::assignment::check_shape;
+use crate::card::{Halt, Layout, with_card};
 use crate::chunks::{Chunk, Scalars};
-use crate::error::{ProveError, bad_parameters};
-use crate::group::{Affine, G1, G2};
-use crate::kernels::{Gpu, Kernels};
+use crate::device::Proving;
+use crate::error::ProveError;
+use crate::host::{Host, LATER_SYNTHESES};
+use crate::kernels::{CardUse, Gpu, GpuCalls, Turns};
 use crate::parameters::Parameters;
-use crate::params_file::{ParamsFile, Query};
-use crate::proof::{Proof, Randomisers, assemble};
-use crate::quotient::{FFTS, quotient};
-use crate::{Assignment, Block, Circuit, Density, Options, Signed};
+use crate::progress::{Progress, block_work, fft_work, msm_work};
+use crate::proof::{Proof, Randomisers};
+use crate::quotient::FFTS;
+use crate::sums::Sums;
+use crate::{Block, Card, Circuit, Density, Options};
+
+/// A proof that gives way loses its vectors on the card. If it is interrupted this many times in a row before it has finished a chunk,
+/// it moves them to the host, where they survive.
+const FRUITLESS_TURNS_MAX: usize = 2;
 
 /// The phases of a proof.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,7 +76,7 @@ impl Prover {
     /// Proves the blocks, padded with the last one. The result depends only on the blocks, the parameters and the randomisers.
     ///
     /// `on_phase` is called when a phase starts. `on_progress` is called from any thread after each piece of work, including reads,
-    /// with the finished permille of the FFTs and MSMs.
+    /// with the finished permille of what follows the first synthesis.
     pub fn prove(
         &self,
         blocks: &[Block<'_>],
@@ -86,132 +85,131 @@ impl Prover {
         on_phase: &mut dyn FnMut(Phase),
         on_progress: &(dyn Fn(usize) + Sync),
     ) -> Result<Proof, ProveError> {
-        // A missing or truncated file must fail before the FFTs.
-        let file = self.parameters.file()?;
-        let log = self.circuit.log_domain() as usize;
-        let total = ((FFTS * log) << log) + self.parameters.chunks.iter().map(work).sum::<usize>();
-        let done = AtomicUsize::new(0);
-        let advance =
-            |work| on_progress((done.fetch_add(work, Ordering::Relaxed) + work) * 1000 / total);
-        on_phase(Phase::Synthesis);
-        let assignment = Assignment::new(&self.circuit, blocks)?;
-        let sums = self.chunk_sums(
-            None,
-            padding.distinct(blocks.len(), &self.circuit),
-            &advance,
-        );
-        self.run(sums, file, assignment, blocks, randomisers, on_phase)
+        let synthesis_work = LATER_SYNTHESES * blocks.len() * block_work(&self.circuit);
+        let sums = self.sums(
+            blocks,
+            padding,
+            synthesis_work,
+            on_progress,
+            |proving, sums| {
+                on_phase(Phase::Synthesis);
+                let spans = Vec::from_iter(self.parameters.chunks.chunk_by(Chunk::is_continued_by));
+                sum_on_host(proving, &spans, None, sums, on_phase)
+            },
+        )?;
+        sums.into_proof(&self.parameters.key, randomisers, None)
     }
 
-    /// Makes the same proof as [`Prover::prove`]. `assignment` must belong to `blocks`. The points must be in blst's form.
-    ///
-    /// `before_step` is called with the finished permille while no kernel runs, and may block. `on_activity` is called from any thread
-    /// while parameters are read or the CPU repeats a chunk.
-    #[expect(
-        clippy::too_many_arguments,
-        reason = "those of `prove`, the device and its witness"
-    )]
+    /// Makes the same proof as [`Prover::prove`]. The points must be in blst's form, and `on_progress` must not block.
     pub fn prove_on(
         &self,
-        kernels: &mut dyn Kernels,
-        assignment: Assignment,
+        gpu: Gpu<'_>,
         blocks: &[Block<'_>],
         padding: Padding,
         randomisers: &Randomisers,
-        before_step: &mut dyn FnMut(usize),
-        on_activity: &(dyn Fn() + Sync),
+        on_progress: &(dyn Fn(usize) + Sync),
     ) -> Result<Proof, ProveError> {
         assert!(!self.options().arithmetic.has_ifma_form());
-        let mut steps = 0;
-        let before_step = &mut || {
-            before_step(steps * 1000 / (FFTS + self.parameters.chunks.len()));
-            steps += 1;
-        };
-        let gpu = Gpu {
-            kernels,
-            before_step,
-        };
-        let advance = |_| on_activity();
-        let sums = self.chunk_sums(
-            Some(gpu),
-            padding.distinct(blocks.len(), &self.circuit),
-            &advance,
-        );
-        let file = self.parameters.file()?;
-        self.run(sums, file, assignment, blocks, randomisers, &mut |_| {})
+        let mut used = CardUse::default();
+        let sums = self.sums(blocks, padding, 0, on_progress, |proving, sums| {
+            if let Some(card) = gpu.card {
+                sum_on_card(proving, card, gpu.turns, sums, &mut used)?;
+            }
+            let calls = &mut GpuCalls {
+                kernels: gpu.kernels,
+                turns: gpu.turns,
+                busy: &mut used.busy,
+            };
+            let spans = Vec::from_iter(sums.pending(proving).map(slice::from_ref));
+            sum_on_host(proving, &spans, Some(calls), sums, &mut |_| {})
+        })?;
+        sums.into_proof(&self.parameters.key, randomisers, Some(used))
     }
 
-    fn chunk_sums<'a>(
-        &'a self,
-        gpu: Option<Gpu<'a>>,
-        distinct: usize,
-        advance: &'a (dyn Fn(usize) + Sync),
-    ) -> ChunkSums<'a> {
-        ChunkSums {
+    /// Checks the input, and lets `add_all` compute the sums.
+    fn sums(
+        &self,
+        blocks: &[Block<'_>],
+        padding: Padding,
+        synthesis_work: usize,
+        on_progress: &(dyn Fn(usize) + Sync),
+        add_all: impl FnOnce(&Proving<'_>, &mut Sums) -> Result<(), ProveError>,
+    ) -> Result<Sums, ProveError> {
+        // A missing or truncated file must fail before any work.
+        let file = self.parameters.file()?;
+        check_shape(&self.circuit, blocks)?;
+        let distinct = padding.distinct(blocks.len(), &self.circuit);
+        let chunks = &self.parameters.chunks;
+        let msms: usize = chunks.iter().map(|chunk| msm_work(chunk, distinct)).sum();
+        let total = synthesis_work + FFTS * fft_work(&self.circuit) + msms;
+        let proving = Proving {
             circuit: &self.circuit,
             density: &self.density,
-            arithmetic: self.options().arithmetic,
-            memory: self.options().memory,
-            gpu,
+            parameters: &self.parameters,
+            file: file.as_deref(),
+            blocks,
             distinct,
-            advance,
-            fault: None,
-        }
+            progress: &Progress::new(total, on_progress),
+        };
+        let mut sums = Sums::new(chunks.len());
+        add_all(&proving, &mut sums)?;
+        Ok(sums)
     }
+}
 
-    fn run(
-        &self,
-        mut sums: ChunkSums<'_>,
-        file: Option<Arc<ParamsFile>>,
-        Assignment { rows, inputs }: Assignment,
-        blocks: &[Block<'_>],
-        randomisers: &Randomisers,
-        on_phase: &mut dyn FnMut(Phase),
-    ) -> Result<Proof, ProveError> {
-        let (circuit, advance) = (&self.circuit, sums.advance);
-        let inputs: Vec<Signed> = inputs.iter().map(Signed::from).collect();
-        let (mut a, mut b, mut c) = (G1::infinity(), G2::infinity(), G1::infinity());
-        on_phase(Phase::Fft);
-        let (file, on_read) = (file.as_deref(), &|| advance(0));
-        self.parameters.with_chunks(file, on_read, |ahead| {
-            let write_c = |c: &mut [Scalar]| {
-                synthesize_into(circuit, blocks, [&mut [], &mut [], c], &mut []).map(drop)
-            };
-            let mut values = quotient(rows, write_c, |values, fft| match &mut sums.gpu {
-                Some(gpu) => gpu.fft(values, fft),
-                None => {
-                    sums.arithmetic.fft(values, fft, advance);
-                    Ok(())
-                }
-            })?;
-            on_phase(Phase::Msm);
-            let reload = &|chunk: &Chunk| self.parameters.load(file, chunk, None, on_read);
-            let source = &mut ChunkSource { ahead, reload };
-            let is_on_cpu = sums.gpu.is_none();
-            let chunks = &self.parameters.chunks;
-            for span in chunks.chunk_by(|chunk, next| is_on_cpu && chunk.is_continued_by(next)) {
-                let first = &span[0];
-                if first.query == Query::L && first.points.start == 0 {
-                    // The h query is done, so the private variables replace its coefficients.
-                    values = Buffer::new::<Signed>(circuit.aux())?;
-                    synthesize_into(circuit, blocks, Default::default(), values.view_mut())?;
-                }
-                let values = match first.scalars {
-                    Scalars::Inputs => &inputs,
-                    _ => values.view(),
-                };
-                match first.query {
-                    Query::A => G1::add(&mut a, &sums.of::<G1>(span, source, values)?),
-                    Query::BG2 => G2::add(&mut b, &sums.of::<G2>(span, source, values)?),
-                    _ => G1::add(&mut c, &sums.of::<G1>(span, source, values)?),
-                }
-            }
-            Ok::<(), ProveError>(())
-        })?;
-        let bytes = assemble(&self.parameters.key, a, b, c, randomisers);
-        Ok(Proof {
-            bytes: bytes.ok_or_else(|| bad_parameters("the proof has a point at infinity"))?,
-            fault: sums.fault,
-        })
+fn sum_on_host(
+    proving: &Proving<'_>,
+    spans: &[&[Chunk]],
+    gpu: Option<&mut GpuCalls<'_>>,
+    sums: &mut Sums,
+    on_phase: &mut dyn FnMut(Phase),
+) -> Result<(), ProveError> {
+    let chunks = Vec::from_iter(spans.iter().copied().flatten());
+    let on_read = &|| proving.progress.advance(0);
+    let parameters = proving.parameters;
+    parameters.with_chunks(proving.file, &chunks, on_read, |points| {
+        sums.add(
+            &mut Host::new(proving, points, gpu),
+            proving,
+            spans,
+            on_phase,
+        )
+    })
+}
+
+/// Sums all chunks with the vectors on the card. It leaves chunks to the host if the card lacks room, or is needed too often.
+fn sum_on_card(
+    proving: &Proving<'_>,
+    card: &dyn Card,
+    turns: &dyn Turns,
+    sums: &mut Sums,
+    used: &mut CardUse,
+) -> Result<(), ProveError> {
+    let mut fruitless_turns = 0;
+    while fruitless_turns < FRUITLESS_TURNS_MAX {
+        turns.wait_for_turn();
+        let free_bytes = card.free_bytes().map_err(ProveError::Device)?;
+        let Some(layout) = Layout::choose(card, proving, free_bytes) else {
+            break;
+        };
+        // The card takes the chunks in the order in which their scalars become known.
+        let mut chunks = Vec::from_iter(sums.pending(proving));
+        chunks.sort_by_key(|chunk| match &chunk.scalars {
+            Scalars::Blocks(blocks) => (0, blocks.end),
+            Scalars::Inputs => (1, 0),
+            Scalars::Quotient => (2, 0),
+        });
+        let spans = Vec::from_iter(chunks.iter().copied().map(slice::from_ref));
+        let result = with_card((card, turns), &layout, proving, &chunks, used, |device| {
+            sums.add(device, proving, &spans, &mut |_| {})
+        });
+        match result {
+            Ok(()) => break,
+            Err(Halt::Failed(error)) => return Err(error),
+            Err(Halt::GaveWay) => proving.progress.rewind(sums.finished_work(proving)),
+        }
+        let has_advanced = sums.pending(proving).count() < chunks.len();
+        fruitless_turns = if has_advanced { 0 } else { fruitless_turns + 1 };
     }
+    Ok(())
 }

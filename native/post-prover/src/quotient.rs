@@ -5,40 +5,42 @@
 
 use blstrs::Scalar;
 use ff::{Field, PrimeField};
-use rayon::prelude::*;
 
-use crate::buffer::Buffer;
+use crate::Circuit;
+use crate::device::Device;
 use crate::fft::{Fft, invert};
-use crate::{ProveError, Signed};
 
 /// The FFTs of one proof.
 pub(crate) const FFTS: usize = 6;
 
-/// Takes the values of A and B and returns the coefficients of h as [`Signed`]. `write_c` writes the values of C once B's memory is
-/// free. The last coefficient is zero if the constraints hold, and is not part of h.
-pub(crate) fn quotient(
-    [mut first, mut second]: [Buffer; 2],
-    write_c: impl FnOnce(&mut [Scalar]) -> Result<(), ProveError>,
-    mut fft: impl FnMut(&mut [Scalar], Fft) -> Result<(), ProveError>,
-) -> Result<Buffer, ProveError> {
-    let mut fft = |values: &mut [Scalar], inverse, coset| fft(values, Fft { inverse, coset });
-    let (a, b) = (first.view_mut::<Scalar>(), second.view_mut::<Scalar>());
-    for values in [&mut *a, &mut *b] {
-        fft(values, true, false)?;
-        fft(values, false, true)?;
+const TO_COEFFICIENTS: Fft = Fft {
+    inverse: true,
+    coset: false,
+};
+const TO_COSET: Fft = Fft {
+    inverse: false,
+    coset: true,
+};
+const FROM_COSET: Fft = Fft {
+    inverse: true,
+    coset: true,
+};
+
+/// Takes the values of A and B, and leaves the coefficients of h on the device. The last coefficient is zero if the constraints hold,
+/// and is not part of h.
+pub(crate) fn quotient<D: Device>(
+    device: &mut D,
+    circuit: &Circuit,
+    [mut a, mut b]: [D::Vector; 2],
+) -> Result<(), D::Error> {
+    for values in [&mut a, &mut b] {
+        device.fft(values, TO_COEFFICIENTS)?;
+        device.fft(values, TO_COSET)?;
     }
-    a.par_iter_mut().zip(&*b).for_each(|(a, b)| *a *= b);
-    fft(a, true, true)?;
-    let c = b;
-    write_c(c)?;
-    fft(c, true, false)?;
-    let z_inverse =
-        invert(Scalar::MULTIPLICATIVE_GENERATOR.pow_vartime([a.len() as u64]) - Scalar::ONE);
-    a.par_iter_mut().zip(&*c).for_each(|(a, c)| {
-        *a -= c;
-        *a *= &z_inverse;
-    });
-    let h = second.view_mut::<Signed>().par_iter_mut();
-    h.zip(&*a).for_each(|(h, a)| *h = a.into());
-    Ok(second)
+    device.multiply(&mut a, &b)?;
+    device.fft(&mut a, FROM_COSET)?;
+    let mut c = device.row_c(b)?;
+    device.fft(&mut c, TO_COEFFICIENTS)?;
+    let z = Scalar::MULTIPLICATIVE_GENERATOR.pow_vartime([1 << circuit.log_domain()]) - Scalar::ONE;
+    device.set_quotient(a, c, invert(z))
 }

@@ -33,14 +33,18 @@ pub(crate) fn read_ahead<T: Send, R>(
     })
 }
 
+/// How many threads read the parameter file.
+pub(crate) fn readers() -> usize {
+    rayon::current_num_threads().clamp(READERS_MIN, READERS_MAX)
+}
+
 /// Calls `read` for each piece on several threads. Pieces start in order, so that the disk sees an almost sequential read.
 pub(crate) fn for_each_piece<T>(
+    threads: usize,
     pieces: impl ExactSizeIterator<Item = T> + Send,
     read: impl Fn(T) -> Result<(), ProveError> + Sync,
 ) -> Result<(), ProveError> {
-    let readers = rayon::current_num_threads()
-        .clamp(READERS_MIN, READERS_MAX)
-        .min(pieces.len());
+    let threads = threads.min(pieces.len());
     let state = Mutex::new(Ok(pieces));
     let lock = || state.lock().expect("no thread panics under this lock");
     let next = || lock().as_mut().ok()?.next();
@@ -52,7 +56,7 @@ pub(crate) fn for_each_piece<T>(
         }
     };
     thread::scope(|scope| {
-        for _ in 1..readers {
+        for _ in 1..threads {
             scope.spawn(work);
         }
         work();
@@ -92,7 +96,7 @@ mod tests {
     #[test]
     fn pieces_are_read_at_the_same_time_and_one_failure_fails_all() {
         let together = Barrier::new(READERS_MIN);
-        let result = for_each_piece(0..READERS_MIN, |piece| {
+        let result = for_each_piece(readers(), 0..READERS_MIN, |piece| {
             together.wait();
             (piece != 1).then_some(()).ok_or(ProveError::Blocks)
         });

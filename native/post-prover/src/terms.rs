@@ -10,8 +10,11 @@ use rayon::prelude::*;
 use crate::arithmetic::Curve;
 use crate::bucket_set::BucketSet;
 use crate::buckets::Buckets;
+use crate::chunks::{Chunk, Scalars};
+use crate::device::Proving;
 use crate::lanes::{Kernel, Lanes};
 use crate::msm::{MergeEqual, Terms};
+use crate::params_file::Query;
 use crate::{Affine, Arithmetic, Signed};
 
 /// Positions of a block that one task sums over the padding.
@@ -19,29 +22,55 @@ const PADDING_COLUMNS: usize = 512;
 /// Positions that one task merges across blocks.
 const ACROSS_COLUMNS: usize = 128;
 
+/// Pairs a chunk's points with its [values](Chunk::values). With an arithmetic, it merges the private variables that are equal.
+pub(crate) fn chunk_terms<'a, P: Curve>(
+    proving: &Proving<'_>,
+    chunk: &Chunk,
+    points: &'a [P],
+    values: &'a [Signed],
+    merge_with: Option<Arithmetic>,
+) -> Vec<Terms<'a, P>> {
+    let Scalars::Blocks(range) = &chunk.scalars else {
+        return vec![Terms::borrowed(points, values)];
+    };
+    let blocks = Blocks {
+        points,
+        variables: values.chunks(proving.circuit.block_aux()).collect(),
+        offsets: match chunk.query {
+            Query::A => Some(&proving.density.a),
+            Query::BG2 => Some(&proving.density.b),
+            _ => None,
+        },
+    };
+    match merge_with {
+        Some(arithmetic) if proving.circuit.is_winning() => blocks.merged_across(arithmetic),
+        Some(arithmetic) => {
+            let repeated = range.len() - chunk.copies_from(proving.distinct) - 1;
+            blocks.merged_within(repeated, arithmetic)
+        }
+        None => blocks.unmerged(),
+    }
+}
+
 /// Consecutive sector blocks in one query.
-pub(crate) struct Blocks<'a, 'd, P> {
-    pub(crate) points: &'a [P],
+struct Blocks<'a, 'd, P> {
+    points: &'a [P],
     /// Each block's private variables.
-    pub(crate) variables: Vec<&'a [Signed]>,
+    variables: Vec<&'a [Signed]>,
     /// The variables of a block that have a point. `None` means all.
-    pub(crate) offsets: Option<&'d [u32]>,
+    offsets: Option<&'d [u32]>,
 }
 
 impl<'a, P: Curve> Blocks<'a, '_, P> {
     /// One term per point.
-    pub(crate) fn unmerged(&self) -> Vec<Terms<'a, P>> {
+    fn unmerged(&self) -> Vec<Terms<'a, P>> {
         let blocks = (0..self.variables.len()).into_par_iter();
         blocks.map(|index| self.block(index)).collect()
     }
 
     /// Merges the blocks from `repeated` on, which must be equal, into one. Then merges equal scalars within each block: a sector's
     /// paths share their upper hashes, and selections copy values.
-    pub(crate) fn merged_within(
-        &self,
-        repeated: usize,
-        arithmetic: Arithmetic,
-    ) -> Vec<Terms<'a, P>> {
+    fn merged_within(&self, repeated: usize, arithmetic: Arithmetic) -> Vec<Terms<'a, P>> {
         let count = self.variables.len();
         let merge = |index| {
             let mut block = match index == repeated && index + 1 < count {
@@ -61,7 +90,7 @@ impl<'a, P: Curve> Blocks<'a, '_, P> {
     }
 
     /// Merges equal scalars at nearby positions of all blocks. In WinningPoSt, each block holds one path of the same tree.
-    pub(crate) fn merged_across(&self, arithmetic: Arithmetic) -> Vec<Terms<'a, P>> {
+    fn merged_across(&self, arithmetic: Arithmetic) -> Vec<Terms<'a, P>> {
         let mut blocks = self.unmerged();
         blocks
             .par_iter_mut()

@@ -4,12 +4,20 @@ use blstrs::Scalar;
 
 use crate::Signed;
 
+/// The private variables of a block, in the form that the MSMs take.
+pub(crate) enum Variables<'a> {
+    /// For the host.
+    Signed(&'a mut [Signed]),
+    /// For a card.
+    Montgomery(&'a mut [Scalar]),
+}
+
 /// One block's part of each output vector. Writes to an empty vector are skipped.
 pub(crate) struct Trace<'a> {
     a: &'a mut [Scalar],
     b: &'a mut [Scalar],
     c: &'a mut [Scalar],
-    aux: &'a mut [Signed],
+    aux: Variables<'a>,
     inputs: &'a mut [Scalar],
     row: usize,
     variable: usize,
@@ -21,7 +29,7 @@ impl<'a> Trace<'a> {
         a: &'a mut [Scalar],
         b: &'a mut [Scalar],
         c: &'a mut [Scalar],
-        aux: &'a mut [Signed],
+        aux: Variables<'a>,
         inputs: &'a mut [Scalar],
     ) -> Self {
         Self {
@@ -38,8 +46,10 @@ impl<'a> Trace<'a> {
 
     #[inline]
     pub(crate) fn alloc(&mut self, value: &Scalar) {
-        if !self.aux.is_empty() {
-            self.aux[self.variable] = value.into();
+        match &mut self.aux {
+            Variables::Signed([]) | Variables::Montgomery([]) => {}
+            Variables::Signed(values) => values[self.variable] = value.into(),
+            Variables::Montgomery(values) => values[self.variable] = *value,
         }
         self.variable += 1;
     }
@@ -69,8 +79,12 @@ impl<'a> Trace<'a> {
                 "rows of the block"
             );
         }
+        let variables = match self.aux {
+            Variables::Signed(values) => values.len(),
+            Variables::Montgomery(values) => values.len(),
+        };
         assert!(
-            self.aux.is_empty() || self.variable == self.aux.len(),
+            variables == 0 || self.variable == variables,
             "variables of the block"
         );
         assert_eq!(self.input, self.inputs.len(), "inputs of the block");

@@ -4,9 +4,10 @@ mod common;
 
 use std::path::Path;
 
-use common::kernels::{prove_on_faulty, prove_on_reference};
+use common::card::ReferenceCard;
+use common::kernels::{Alone, Reference, gpu_options, prove_on_faulty, prove_on_reference};
 use common::{Sample, comparable, mapped, shape};
-use post_prover::{Arithmetic, Circuit, Memory, Options, Padding, Prover, Randomisers};
+use post_prover::{Arithmetic, Circuit, Gpu, Memory, Options, Padding, Prover, Randomisers};
 
 /// With a real setup, the proofs must be equal and verify.
 fn is_bit_equal(sample: &Sample) {
@@ -50,6 +51,17 @@ fn same_proof(sample: &Sample, path: &Path) -> Vec<u8> {
         let (proof, _) = prove_on_reference(sample, path, merges, Padding::Merge, &comparable());
         assert_eq!(proof[..], expected[..], "the GPU path, merging: {merges}");
     }
+    let gpu = Gpu {
+        kernels: &mut Reference::default(),
+        card: Some(&ReferenceCard::with_free(1 << 32)),
+        turns: &Alone,
+    };
+    let prover = Prover::open(path, sample.circuit, gpu_options(sample)).unwrap();
+    let proof = sample
+        .with_blocks(|blocks| prover.prove_on(gpu, blocks, Padding::Merge, &comparable(), &|_| {}))
+        .unwrap();
+    assert_eq!((&proof.bytes[..], proof.fault), (&expected[..], None));
+    assert_eq!(proof.card.unwrap().vectors, 3);
     expected
 }
 

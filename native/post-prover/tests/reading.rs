@@ -68,7 +68,7 @@ fn a_fault_of_the_file_at_any_step_of_a_gpu_proof_gives_an_error_or_the_right_pr
     };
     let prove = |merges, fault: &dyn Fn(&File), at: usize| {
         let (file, mut steps) = (copy_of_points(&sample), 0);
-        let before_step = &mut |_| {
+        let before_step = &mut || {
             if steps == at {
                 fault(file.as_file());
             }

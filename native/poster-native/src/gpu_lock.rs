@@ -14,6 +14,7 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 use std::thread;
 use std::time::Duration;
 
+use post_prover::Turns;
 use proofs_core::{HAS_GPU_CODE, set_variable};
 
 use crate::error::Failure;
@@ -57,8 +58,20 @@ impl GpuLock {
         }
     }
 
-    /// Blocks until this proof has the GPU. If another PoSt is waiting, that one runs first.
-    pub fn acquire(&self) {
+    /// Lets other processes use the GPU until the next [`Turns::wait_for_turn`].
+    pub fn release(&self) {
+        *self.held.lock().unwrap_or_else(PoisonError::into_inner) = None;
+    }
+}
+
+impl Turns for GpuLock {
+    fn must_give_way(&self) -> bool {
+        let held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
+        // The first job of a sealer creates the lock file, possibly during our proof.
+        is_post_waiting() || (held.is_none() && open(GPU).is_some())
+    }
+
+    fn wait_for_turn(&self) {
         let mut held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
         if held.is_none() || is_post_waiting() {
             *held = None;
@@ -68,11 +81,6 @@ impl GpuLock {
             let _priority = (!self.is_background).then(|| lock(PRIORITY));
             *held = lock(GPU);
         }
-    }
-
-    /// Lets other processes use the GPU until the next [`Self::acquire`].
-    pub fn release(&self) {
-        *self.held.lock().unwrap_or_else(PoisonError::into_inner) = None;
     }
 }
 
@@ -128,7 +136,7 @@ mod tests {
         }
         for is_background in [true, false] {
             let sealing = lock(GPU).unwrap();
-            let proof = thread::spawn(move || GpuLock::new(is_background).acquire());
+            let proof = thread::spawn(move || GpuLock::new(is_background).wait_for_turn());
             if is_background {
                 thread::sleep(10 * INSTANT);
                 assert!(!is_post_waiting());

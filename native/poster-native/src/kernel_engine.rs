@@ -1,12 +1,8 @@
-//! The own engine on a GPU: the choice of kernels, and the first synthesis. That is a separate step, so that it can run for the next
-//! job while the GPU is busy.
+//! The kernels with which the own engine uses a GPU.
 
-use post_prover::{Assignment, Circuit, Kernels};
+use post_prover::{Card, Kernels, ProveError, Turns};
 use proofs_core::{Gpu, bellperson_kernels};
 use serde::{Deserialize, Serialize};
-
-use crate::job_error::JobError;
-use crate::partition::{Partition, with_blocks};
 
 /// CUDA's texts for the errors 2, 46, 214 and 999, which sppark quotes. Other kernels would meet the same error.
 const DEVICE_ERRORS: [&str; 4] = [
@@ -46,23 +42,35 @@ impl KernelSet {
     }
 
     /// The kernels for one proof. The set must be available.
-    pub fn load(self) -> Box<dyn Kernels> {
+    pub fn load(self) -> Result<LoadedKernels, ProveError> {
         #[cfg(feature = "cuda")]
         if self == Self::Sppark {
-            return Box::new(sppark_kernels::Sppark);
+            let sppark = sppark_kernels::Sppark::open().map_err(ProveError::Device)?;
+            return Ok(LoadedKernels {
+                kernels: Box::new(sppark),
+                card: Some(Box::new(sppark)),
+            });
         }
-        bellperson_kernels()
+        Ok(LoadedKernels {
+            kernels: bellperson_kernels(),
+            card: None,
+        })
     }
 }
 
-/// Synthesizes what the first kernels need. Calls `on_synthesis` once the vanilla proofs are parsed.
-pub fn assign(
-    partition: &Partition<'_>,
-    on_synthesis: impl FnOnce(),
-) -> Result<Assignment, JobError> {
-    let circuit = Circuit::of(partition.proof_type);
-    with_blocks(partition, &circuit, |blocks| {
-        on_synthesis();
-        Assignment::new(&circuit, blocks)
-    })
+/// One set of kernels, ready for a proof.
+pub struct LoadedKernels {
+    kernels: Box<dyn Kernels>,
+    card: Option<Box<dyn Card>>,
+}
+
+impl LoadedKernels {
+    /// The GPU as the prover takes it.
+    pub fn gpu<'a>(&'a mut self, turns: &'a dyn Turns) -> post_prover::Gpu<'a> {
+        post_prover::Gpu {
+            kernels: &mut *self.kernels,
+            card: self.card.as_deref(),
+            turns,
+        }
+    }
 }

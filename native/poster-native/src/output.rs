@@ -1,7 +1,6 @@
 //! The one writer of stdout.
 
 use std::io::{self, BufWriter, Write};
-use std::process;
 use std::sync::{Mutex, PoisonError};
 
 use frames::write_frame;
@@ -9,6 +8,7 @@ use serde_json::{Value, json};
 
 use crate::error::Failure;
 use crate::job_error::JobError;
+use crate::system::exit;
 
 /// Error texts are truncated to this length, so that a header stays within its limit.
 const REASON_CHARS_MAX: usize = 2_000;
@@ -41,7 +41,7 @@ impl Output {
         let sent = write_frame(&mut *stdout, &header, body).and_then(|()| stdout.flush());
         if let Err(error) = sent {
             eprintln!("poster-native: cannot write to stdout: {error}");
-            process::exit(1);
+            exit(1);
         }
     }
 

@@ -20,7 +20,7 @@ pub enum Engine {
     Stock,
     /// Our prover, with the stock engine as fallback.
     Own,
-    /// The same as `Own` here. The node also keeps an untried engine from urgent jobs.
+    /// The same as `Own`.
     Auto,
 }
 

@@ -1,7 +1,7 @@
 //! The main loop of a resident mode: parse arguments, send `ready`, and serve requests until stdin closes.
 
 use std::io;
-use std::process::{self, ExitCode};
+use std::process;
 use std::sync::Arc;
 
 use frames::{Frame, read_frame};
@@ -13,7 +13,7 @@ use crate::error::Failure;
 use crate::job_error::JobError;
 use crate::output::Output;
 use crate::request::Request;
-use crate::system::die_with_parent;
+use crate::system::{die_with_parent, exit};
 
 /// Requests that name no job.
 const FOR_ALL_JOBS: [&str; 2] = ["pause", "resume"];
@@ -56,16 +56,17 @@ pub struct Started {
 pub type Start = fn(&[String], &Arc<Output>) -> Result<Started, Failure>;
 
 /// Runs a mode until its stdin ends.
-pub fn start(words: &[String], start: Start) -> ExitCode {
+pub fn start(words: &[String], start: Start) -> ! {
     die_with_parent();
     let output = Arc::new(Output::new());
-    match start(words, &output) {
+    let code = match start(words, &output) {
         Ok(started) => {
             announce(&started, &output);
             serve(started.mode.as_ref(), &output)
         }
         Err(failure) => end(&output, &failure),
-    }
+    };
+    exit(code)
 }
 
 /// Parses `--threads` and the mode's options, configures rust-fil-proofs and starts the thread pool.
@@ -101,13 +102,13 @@ fn announce(started: &Started, output: &Output) {
     output.send(ready, &[]);
 }
 
-fn serve(mode: &dyn Mode, output: &Output) -> ExitCode {
+fn serve(mode: &dyn Mode, output: &Output) -> i32 {
     let mut stdin = io::stdin().lock();
     loop {
         let frame = match read_frame(&mut stdin) {
             Ok(Some(frame)) => frame,
             // Worker threads may be in the middle of a proof: returning from main ends them.
-            Ok(None) => return ExitCode::SUCCESS,
+            Ok(None) => return 0,
             Err(error) => return end(output, &Failure::frame(&error)),
         };
         let request = match request(frame) {
@@ -156,11 +157,11 @@ fn protocol(code: &'static str, reason: String) -> Failure {
     }
 }
 
-fn end(output: &Output, failure: &Failure) -> ExitCode {
+fn end(output: &Output, failure: &Failure) -> i32 {
     output.fatal(failure);
     eprintln!(
         "poster-native: {}: {}; {}",
         failure.code, failure.reason, failure.advice
     );
-    ExitCode::from(2)
+    2
 }

@@ -2,9 +2,11 @@
 
 use std::fs;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::process;
 use std::sync::{Mutex, MutexGuard};
 use std::thread;
+use std::time::Duration;
+
+use rustix::time::{ClockId, clock_gettime};
 
 /// Starts a thread whose panic exits the process. Otherwise the parent would wait on a worker that can no longer
 /// respond.
@@ -12,9 +14,23 @@ pub fn spawn_essential(work: impl FnOnce() + Send + 'static) {
     thread::spawn(move || {
         if catch_unwind(AssertUnwindSafe(work)).is_err() {
             eprintln!("poster-native: exiting because a thread panicked; please report this bug");
-            process::exit(101);
+            exit(101);
         }
     });
+}
+
+/// Ends the process without running the destructors of C++. Those of sppark would wait for a running kernel, and free what other
+/// threads still use.
+#[expect(unsafe_code)]
+pub fn exit(code: i32) -> ! {
+    // SAFETY: the call has no precondition.
+    unsafe { libc::_exit(code) }
+}
+
+/// The CPU time of all threads of this process.
+pub fn cpu_time() -> Duration {
+    let time = clock_gettime(ClockId::ProcessCPUTime);
+    time.try_into().expect("a CPU time is not negative")
 }
 
 /// Locks a mutex. A panic under a lock ends the process, so no mutex is ever poisoned.

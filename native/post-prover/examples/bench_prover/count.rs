@@ -4,10 +4,11 @@
 use blst::{blst_p1, blst_p2};
 use blstrs::{G1Affine, G2Affine, Scalar};
 use post_prover::{
-    Assignment, Circuit, Exponent, Fft, G1, G2, Kernels, Memory, Options, Padding, Prover, Windows,
+    Circuit, Exponent, Fft, G1, G2, Gpu, Kernels, Memory, Options, Padding, Prover, Windows,
 };
 use serde_json::json;
 
+use crate::common::kernels::Alone;
 use crate::common::{Sample, comparable};
 use crate::stopwatch::rounded;
 
@@ -63,20 +64,14 @@ fn terms_per_sector(partition: Circuit) -> [usize; 3] {
     let options = Options::for_gpu(Memory::Streaming);
     let prover = Prover::open(&sample.fast_parameters(), circuit, options).unwrap();
     let mut counter = TermCounter(Vec::new());
-    sample.with_blocks(|blocks| {
-        let assignment = Assignment::new(&circuit, blocks).unwrap();
-        prover
-            .prove_on(
-                &mut counter,
-                assignment,
-                blocks,
-                Padding::Merge,
-                &comparable(),
-                &mut |_| {},
-                &|| {},
-            )
-            .unwrap()
-    });
+    let gpu = Gpu {
+        kernels: &mut counter,
+        card: None,
+        turns: &Alone,
+    };
+    sample
+        .with_blocks(|blocks| prover.prove_on(gpu, blocks, Padding::Merge, &comparable(), &|_| {}))
+        .unwrap();
     let [_h, l, _a_inputs, a, _b_inputs, b] = counter.0[..] else {
         panic!("one sector has six MSMs");
     };

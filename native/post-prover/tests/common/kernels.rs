@@ -1,5 +1,6 @@
-//! Runs the GPU path with CPU code in place of the kernels.
+//! Runs a GPU proof whose vectors are on the host, with CPU code in place of the kernels.
 
+use std::cell::RefCell;
 use std::path::Path;
 
 use blst::{blst_p1, blst_p2};
@@ -9,7 +10,39 @@ use post_prover::*;
 
 use super::Sample;
 
-struct Reference {
+/// No other proof wants the GPU.
+pub struct Alone;
+
+impl Turns for Alone {
+    fn must_give_way(&self) -> bool {
+        false
+    }
+
+    fn wait_for_turn(&self) {}
+}
+
+struct EachStep<'a>(RefCell<&'a mut dyn FnMut()>);
+
+impl Turns for EachStep<'_> {
+    fn must_give_way(&self) -> bool {
+        false
+    }
+
+    fn wait_for_turn(&self) {
+        self.0.borrow_mut()();
+    }
+}
+
+/// A G1 chunk holds three sector blocks.
+pub fn gpu_options(sample: &Sample) -> Options {
+    Options {
+        chunk_bytes: 3 * 96 * sample.circuit.block_aux(),
+        ..Options::for_gpu(Memory::Streaming)
+    }
+}
+
+#[derive(Default)]
+pub struct Reference {
     merges: bool,
     terms: usize,
     /// Takes each sum in G2 off the curve.
@@ -51,7 +84,7 @@ impl Kernels for Reference {
     }
 }
 
-/// Returns the proof and the number of MSM terms. A G1 chunk holds three sector blocks.
+/// Returns the proof and the number of MSM terms.
 pub fn prove_on_reference(
     sample: &Sample,
     path: &Path,
@@ -59,7 +92,7 @@ pub fn prove_on_reference(
     padding: Padding,
     randomisers: &Randomisers,
 ) -> ([u8; PROOF_BYTES], usize) {
-    prove_in_steps(sample, path, merges, padding, randomisers, &mut |_| {}).unwrap()
+    prove_in_steps(sample, path, merges, padding, randomisers, &mut || {}).unwrap()
 }
 
 /// The same, with a call before each kernel.
@@ -69,7 +102,7 @@ pub fn prove_in_steps(
     merges: bool,
     padding: Padding,
     randomisers: &Randomisers,
-    before_step: &mut dyn FnMut(usize),
+    before_step: &mut dyn FnMut(),
 ) -> Result<([u8; PROOF_BYTES], usize), ProveError> {
     let mut kernels = Reference {
         merges,
@@ -105,7 +138,7 @@ pub fn prove_on_faulty(
         path,
         Padding::Merge,
         randomisers,
-        &mut |_| {},
+        &mut || {},
     )
 }
 
@@ -115,24 +148,13 @@ fn prove_on(
     path: &Path,
     padding: Padding,
     randomisers: &Randomisers,
-    before_step: &mut dyn FnMut(usize),
+    before_step: &mut dyn FnMut(),
 ) -> Result<Proof, ProveError> {
-    let options = Options {
-        arithmetic: Arithmetic::Plain,
-        chunk_bytes: 3 * 96 * sample.circuit.block_aux(),
-        ..Options::default()
+    let prover = Prover::open(path, sample.circuit, gpu_options(sample)).unwrap();
+    let gpu = Gpu {
+        kernels,
+        card: None,
+        turns: &EachStep(RefCell::new(before_step)),
     };
-    let prover = Prover::open(path, sample.circuit, options).unwrap();
-    sample.with_blocks(|blocks| {
-        let assignment = Assignment::new(&sample.circuit, blocks)?;
-        prover.prove_on(
-            kernels,
-            assignment,
-            blocks,
-            padding,
-            randomisers,
-            before_step,
-            &|| {},
-        )
-    })
+    sample.with_blocks(|blocks| prover.prove_on(gpu, blocks, padding, randomisers, &|_| {}))
 }

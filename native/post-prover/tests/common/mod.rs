@@ -30,8 +30,10 @@ use storage_proofs_post::fallback::{
 use test_setup::Setup;
 
 pub mod assignment;
+pub mod card;
 pub mod kernels;
 pub mod points;
+pub mod sparse;
 use assignment::Assignment;
 
 /// Ensures that concurrent tests generate each file only once.

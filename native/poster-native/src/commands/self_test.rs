@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use frames::{ProofType, Randomness};
-use post_prover::{Circuit, Memory, PROOF_BYTES, Padding, Randomisers};
+use post_prover::{Circuit, Memory, PROOF_BYTES, Padding, Randomisers, Turns};
 use proofs_core::{PartitionCircuit, sample_vanilla};
 use rayon::prelude::*;
 use serde_json::json;
@@ -15,13 +15,14 @@ use super::print;
 use crate::error::Failure;
 use crate::gpu_lock::{GpuLock, take_over_locking};
 use crate::job_error::{Code, JobError};
-use crate::kernel_engine::{KernelSet, assign};
+use crate::kernel_engine::KernelSet;
 use crate::key_folder::KeyFolder;
 use crate::logger::{LibraryLine, on_library_line};
 use crate::modes::prove::device::{Devices, Seen};
 use crate::own_engine::{Engine, OpenProver, OwnEngine, arithmetic};
 use crate::partition::{Partition, with_blocks};
 use crate::resident::prepare;
+use crate::system::exit;
 
 const RANDOMNESS: [u8; 32] = [0x35; 32];
 const MINER: u64 = 1000;
@@ -122,7 +123,7 @@ fn prove_stock(
     let listener = Arc::clone(&seen);
     on_library_line(Some(Arc::new(move |line| {
         if line == LibraryLine::BeforeKernel {
-            gpu.acquire();
+            gpu.wait_for_turn();
         }
         if let Some(reason) = listener
             .lock()
@@ -131,7 +132,7 @@ fn prove_stock(
         {
             // Exiting is the only way to interrupt bellperson, which would go on for hours on the CPU.
             super::report(&failure(JobError::new(Code::GpuFallback, reason)));
-            std::process::exit(1);
+            exit(1);
         }
     })));
     let proof = circuit.prove_with(&parameters, randomisers)?;
@@ -157,22 +158,17 @@ fn prove_own(
     kernels: Option<KernelSet>,
 ) -> Result<Proof, JobError> {
     let proof = open.run(|prover| {
-        let Some(kernels) = kernels else {
-            return with_blocks(partition, &Circuit::of(partition.proof_type), |blocks| {
-                prover.prove(blocks, Padding::Merge, randomisers, &mut |_| {}, &|_| {})
-            });
-        };
-        let assignment = assign(partition, || {})?;
-        let gpu = GpuLock::default();
         with_blocks(partition, &Circuit::of(partition.proof_type), |blocks| {
+            let Some(set) = kernels else {
+                return prover.prove(blocks, Padding::Merge, randomisers, &mut |_| {}, &|_| {});
+            };
+            let (mut kernels, turns) = (set.load()?, GpuLock::default());
             prover.prove_on(
-                &mut *kernels.load(),
-                assignment,
+                kernels.gpu(&turns),
                 blocks,
                 Padding::Merge,
                 randomisers,
-                &mut |_| gpu.acquire(),
-                &|| {},
+                &|_| {},
             )
         })
     })?;

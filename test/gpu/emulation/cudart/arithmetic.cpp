@@ -122,6 +122,19 @@ void add_arithmetic(Operations& table) {
 	table["cvt.s32.s8"] = each_lane([](int8_t a) -> i32 { return a; });
 	table["cvt.s64.s32"] = each_lane([](i32 a) -> i64 { return a; });
 	table["clz.b32"] = each_lane([](u32 a) -> u32 { return std::countl_zero(a); });
+	table["div.u32"] = each_lane([](u32 a, u32 b) -> u32 { return b == 0 ? UNDEFINED : a / b; });
+	table["rem.u32"] = each_lane([](u32 a, u32 b) -> u32 { return b == 0 ? UNDEFINED : a % b; });
+	// Each of the selector's four digits picks one of the eight bytes of both words. Its top bit asks for the byte's sign instead.
+	table["prmt.b32"] = each_lane([](u32 low, u32 high, u32 selector) -> u32 {
+		const u64 bytes = u64(high) << 32 | low;
+		u32 result = 0;
+		for (u32 place = 0; place < 4; place++) {
+			const u32 digit = selector >> 4 * place;
+			const int8_t byte = bytes >> 8 * (digit & 7);
+			result |= u32(uint8_t(digit & 8 ? byte >> 7 : byte)) << 8 * place;
+		}
+		return result;
+	});
 	table["brev.b32"] = each_lane([](u32 a) -> u32 {
 		u32 reversed = 0;
 		for (int bit = 0; bit < 32; bit++) reversed |= (a >> bit & 1) << (31 - bit);

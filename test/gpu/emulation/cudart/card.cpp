@@ -43,20 +43,38 @@ cudaDeviceProp Card::properties() const {
 
 size_t Card::free_bytes() const {
 	const size_t total = properties().totalGlobalMem;
-	return is_set("fail-memory") ? 0 : total - std::min(total, memory.used_bytes());
+	return is_set("fail-memory") ? 0 : total - std::min(total, used_bytes());
 }
 
-void* Card::allocate(size_t bytes) {
-	if (bytes > free_bytes()) throw Fault{cudaErrorMemoryAllocation, "no room for " + std::to_string(bytes) + " bytes"};
+void* Card::allocate(size_t bytes, bool is_pooled) {
+	const size_t reused = is_pooled ? std::min(bytes, idle_pool_bytes) : 0;
+	if (bytes - reused > free_bytes()) throw Fault{cudaErrorMemoryAllocation, "no room for " + std::to_string(bytes) + " bytes"};
 	char* start = memory.allocate(bytes);
 	if (!is_set("dry")) memset(start, char(UNDEFINED), bytes);
-	add_line("memory-used", std::to_string(memory.used_bytes()).c_str());
+	if (is_pooled) pooled[start] = bytes;
+	idle_pool_bytes -= reused;
+	log_memory();
 	return start;
 }
 
 void Card::release(void* start) {
 	if (start != nullptr) memory.release(start);
-	add_line("memory-used", std::to_string(memory.used_bytes()).c_str());
+	if (const auto entry = pooled.extract(start)) idle_pool_bytes += entry.mapped();
+	log_memory();
+}
+
+void Card::trim_pool() {
+	idle_pool_bytes = 0;
+	log_memory();
+}
+
+void Card::log_memory() const {
+	add_line("memory-used", std::to_string(used_bytes()).c_str());
+}
+
+void Card::fill(void* start, int value, size_t bytes) {
+	if (!memory.contains(reinterpret_cast<u64>(start), bytes)) throw Fault{cudaErrorInvalidValue, "fill outside global memory"};
+	if (!is_set("dry")) memset(start, value, bytes);
 }
 
 void Card::copy(void* to, size_t to_pitch, const void* from, size_t from_pitch, size_t width, size_t height, cudaMemcpyKind kind) {

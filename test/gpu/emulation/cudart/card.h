@@ -19,8 +19,11 @@ public:
 	cudaDeviceProp properties() const;
 	size_t free_bytes() const;
 
-	void* allocate(size_t bytes);
+	// Memory that returns to the pool stays in use until the pool is trimmed.
+	void* allocate(size_t bytes, bool is_pooled);
 	void release(void* start);
+	void trim_pool();
+	void fill(void* start, int value, size_t bytes);
 	// Copies `height` rows of `width` bytes. A pitch is the distance between two rows.
 	void copy(void* to, size_t to_pitch, const void* from, size_t from_pitch, size_t width, size_t height, cudaMemcpyKind kind);
 
@@ -33,9 +36,14 @@ private:
 	std::string_view ptx;
 	std::optional<Module> module;
 	DeviceMemory memory;
+	// The size of each allocation from the pool.
+	std::map<void*, size_t> pooled;
+	size_t idle_pool_bytes = 0;
 	std::map<const void*, std::string> names;
 	std::map<const Function*, size_t> allowed_shared_bytes;
 
+	size_t used_bytes() const { return memory.used_bytes() + idle_pool_bytes; }
+	void log_memory() const;
 	void check_limits(const Launch& launch) const;
 };
 

@@ -114,8 +114,12 @@ cudaError_t cudaMemGetInfo(size_t* free_bytes, size_t* total_bytes) {
 	});
 }
 
+cudaError_t cudaMalloc(void** start, size_t bytes) {
+	return call([&] { *start = card.allocate(bytes, false); });
+}
+
 cudaError_t cudaMallocAsync(void** start, size_t bytes, cudaStream_t) {
-	return call([&] { *start = card.allocate(bytes); });
+	return call([&] { *start = card.allocate(bytes, true); });
 }
 
 cudaError_t cudaFree(void* start) {
@@ -124,6 +128,18 @@ cudaError_t cudaFree(void* start) {
 
 cudaError_t cudaFreeAsync(void* start, cudaStream_t) {
 	return cudaFree(start);
+}
+
+cudaError_t cudaMemPoolTrimTo(cudaMemPool_t, size_t) {
+	return call([&] { card.trim_pool(); });
+}
+
+cudaError_t cudaHostAlloc(void** start, size_t bytes, unsigned) {
+	return call([&] { *start = memset(aligned_alloc(4096, bytes), char(UNDEFINED), bytes); });
+}
+
+cudaError_t cudaMemsetAsync(void* start, int value, size_t bytes, cudaStream_t) {
+	return call([&] { card.fill(start, value, bytes); });
 }
 
 cudaError_t cudaMemcpyAsync(void* to, const void* from, size_t bytes, cudaMemcpyKind kind, cudaStream_t) {
@@ -153,6 +169,9 @@ cudaError_t cudaEventCreateWithFlags(cudaEvent_t* event, unsigned) {
 	return call([&] { *event = reinterpret_cast<cudaEvent_t>(&handle); });
 }
 
+cudaError_t cudaDeviceGetDefaultMemPool(cudaMemPool_t*, int) { return emulated_status(); }
+cudaError_t cudaMemPoolSetAttribute(cudaMemPool_t, cudaMemPoolAttr, void*) { return emulated_status(); }
+cudaError_t cudaSetDeviceFlags(unsigned) { return emulated_status(); }
 cudaError_t cudaSetDevice(int) { return emulated_status(); }
 cudaError_t cudaStreamSynchronize(cudaStream_t) { return emulated_status(); }
 cudaError_t cudaStreamWaitEvent(cudaStream_t, cudaEvent_t, unsigned) { return emulated_status(); }

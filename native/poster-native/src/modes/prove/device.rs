@@ -1,7 +1,6 @@
 //! Detects GPU fallback. bellperson falls back to the CPU with only a log line, and a 32 GiB partition then takes
 //! hours.
 
-use std::process;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use proofs_core::{Gpu, gpus};
@@ -10,6 +9,7 @@ use serde_json::Value;
 use crate::job_error::{Code, JobError};
 use crate::logger::LibraryLine;
 use crate::output::Output;
+use crate::system::exit;
 
 /// Exit code after a fallback under `--gpu`. Exiting is the only way to interrupt bellperson.
 const EXIT_FALLBACK: i32 = 3;
@@ -142,7 +142,7 @@ impl Watch {
         if self.required {
             self.output
                 .failed(self.job, &JobError::new(Code::GpuFallback, reason));
-            process::exit(EXIT_FALLBACK);
+            exit(EXIT_FALLBACK);
         }
     }
 

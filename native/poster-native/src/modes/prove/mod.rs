@@ -1,4 +1,4 @@
-//! Mode `prove` makes one proof at a time. With a GPU, it synthesizes the next one meanwhile.
+//! Mode `prove` makes one proof at a time.
 
 pub mod device;
 mod own_proof;

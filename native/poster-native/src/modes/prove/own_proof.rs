@@ -1,9 +1,8 @@
 //! Runs the own engine on one job, with the job's progress reports and pauses. The caller verifies the proof.
 
-use post_prover::{Assignment, Circuit, Phase, Proof, Randomisers};
+use post_prover::{Circuit, Phase, Proof, Randomisers};
 
 use super::queue::Job;
-use crate::gpu_lock::GpuLock;
 use crate::job_error::JobError;
 use crate::kernel_engine::KernelSet;
 use crate::own_engine::OpenProver;
@@ -32,31 +31,23 @@ pub fn on_gpu(
     open: &OpenProver,
     job: &Job,
     vanilla: &[Vec<u8>],
-    assignment: Assignment,
-    kernels: KernelSet,
+    set: KernelSet,
 ) -> Result<Proof, JobError> {
-    let gpu = GpuLock::new(job.background);
-    let before_step = &mut |permille| {
-        job.phases.pause().wait_for_gpu(&gpu);
-        job.phases.progress(permille);
-    };
-    let circuit = Circuit::of(job.proof_type);
+    // The driver may have to compile the kernels. That belongs to the phase `params`, for which the node allows more time.
+    let mut kernels = set.load()?;
+    job.phases.start("circuit");
+    let (circuit, randomisers) = (Circuit::of(job.proof_type), Randomisers::random());
+    let (turns, on_progress) = (job.turns(), &|permille| job.phases.progress(permille));
     open.run(|prover| {
         with_blocks(&partition(job, vanilla), &circuit, |blocks| {
-            prover.prove_on(
-                &mut *kernels.load(),
-                assignment,
-                blocks,
-                job.padding,
-                &Randomisers::random(),
-                before_step,
-                &|| job.phases.progress(0),
-            )
+            job.phases.start("prove");
+            let gpu = kernels.gpu(&turns);
+            prover.prove_on(gpu, blocks, job.padding, &randomisers, on_progress)
         })
     })
 }
 
-pub fn partition<'a>(job: &'a Job, vanilla: &'a [Vec<u8>]) -> Partition<'a> {
+fn partition<'a>(job: &'a Job, vanilla: &'a [Vec<u8>]) -> Partition<'a> {
     Partition {
         proof_type: job.proof_type,
         randomness: &job.randomness,

@@ -1,8 +1,10 @@
 //! Pauses proofs while the machine computes a WinningPoSt. A process with GPU kernels cannot safely be stopped by a
 //! signal, so the provers wait here between steps.
 
-use std::sync::{Condvar, Mutex, MutexGuard};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
+
+use post_prover::Turns;
 
 use crate::gpu_lock::GpuLock;
 
@@ -32,15 +34,6 @@ impl Pause {
             .expect("no thread panics while it holds the pause")
     }
 
-    /// Returns once the proof may start its next kernel. The GPU is free during a pause.
-    pub fn wait_for_gpu(&self, gpu: &GpuLock) {
-        if self.is_wanted() {
-            gpu.release();
-            self.wait();
-        }
-        gpu.acquire();
-    }
-
     fn is_wanted(&self) -> bool {
         left(*self.lock()).is_some()
     }
@@ -55,6 +48,26 @@ impl Pause {
                 .expect("no thread panics while it holds the pause")
                 .0;
         }
+    }
+}
+
+/// One job's turns on the GPU. The GPU is free during a pause.
+pub struct PausedTurns {
+    pub pause: Arc<Pause>,
+    pub lock: GpuLock,
+}
+
+impl Turns for PausedTurns {
+    fn must_give_way(&self) -> bool {
+        self.pause.is_wanted() || self.lock.must_give_way()
+    }
+
+    fn wait_for_turn(&self) {
+        if self.pause.is_wanted() {
+            self.lock.release();
+            self.pause.wait();
+        }
+        self.lock.wait_for_turn();
     }
 }
 

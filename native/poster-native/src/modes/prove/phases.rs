@@ -25,8 +25,6 @@ pub struct Phases {
 
 #[derive(Default)]
 struct State {
-    /// The job was cancelled, so no more frames may be sent.
-    silent: bool,
     /// The engine, once it is chosen.
     engine: Option<Engine>,
     current: Option<(&'static str, Instant)>,
@@ -45,19 +43,9 @@ impl Phases {
         }
     }
 
-    /// The parent's number of the job.
-    pub fn job(&self) -> u32 {
-        self.job
-    }
-
     /// The process's pause state.
-    pub fn pause(&self) -> &Pause {
+    pub fn pause(&self) -> &Arc<Pause> {
         &self.pause
-    }
-
-    /// Sends nothing more.
-    pub fn silence(&self) {
-        self.lock().silent = true;
     }
 
     /// Sets the engine that later phases report.
@@ -68,13 +56,10 @@ impl Phases {
     /// Ends the current phase and starts the next, after a pause if there is one.
     pub fn start(&self, phase: &'static str) {
         self.end();
-        // Wait without the lock, so that a job can be cancelled during a pause.
         self.pause.wait();
         let mut state = self.lock();
-        if state.silent {
-            return;
-        }
         state.current = Some((phase, Instant::now()));
+        state.progress_sent = None;
         let mut header =
             json!({"type": "phase", "job": self.job, "phase": phase, "state": "start"});
         if let Some(engine) = state.engine {
@@ -92,7 +77,7 @@ impl Phases {
         let is_due = state
             .progress_sent
             .is_none_or(|sent| sent.elapsed() >= PROGRESS_INTERVAL);
-        if is_due && !state.silent {
+        if is_due {
             state.progress_sent = Some(Instant::now());
             self.output.send(
                 json!({"type": "phase", "job": self.job, "phase": phase, "state": "progress", "permille": permille}),
@@ -126,9 +111,6 @@ impl Phases {
         let Some((phase, start)) = state.current.take() else {
             return;
         };
-        if state.silent {
-            return;
-        }
         let ms = millis(start.elapsed());
         state.times.insert(phase.to_string(), json!(ms));
         self.output.send(

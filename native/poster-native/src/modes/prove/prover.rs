@@ -1,34 +1,29 @@
-//! The proving threads.
-//!
-//! A job has two stages. The first reads the vanilla proofs and, on a GPU, synthesizes the witness. The second proves.
-//! With a GPU each stage has its own thread. The channel between them has no buffer, so at most two jobs are in memory.
+//! The proving thread: runs each job with its engine, and falls back to another engine if the job allows it.
 
 #[cfg(test)]
 mod tests;
 
 use std::collections::BTreeMap;
-use std::sync::mpsc::sync_channel;
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use frames::ProofType;
-use post_prover::{Arithmetic, Assignment, Memory, Proof};
+use post_prover::{Arithmetic, CardUse, Memory, Proof, Turns};
 use proofs_core::{HAS_GPU_CODE, MappedParameters, PROOF_BYTES, PartitionCircuit, verify_proof};
 use serde_json::json;
 
 use super::device::{Devices, Watch};
-use super::own_proof::{on_cpu, on_gpu, partition};
+use super::own_proof::{on_cpu, on_gpu};
 use super::phases::millis;
 use super::queue::{Job, Queue};
 use super::spool::read_vanilla;
-use crate::gpu_lock::GpuLock;
 use crate::job_error::{Code, JobError};
-use crate::kernel_engine::{KernelSet, assign};
+use crate::kernel_engine::KernelSet;
 use crate::key_folder::KeyFolder;
 use crate::logger::{LibraryLine, on_library_line};
 use crate::output::Output;
 use crate::own_engine::{Engine, OpenProver, OwnEngine};
-use crate::system::{lock, peak_rss_mib, spawn_essential};
+use crate::system::{cpu_time, lock, peak_rss_mib, spawn_essential};
 
 /// Makes one proof after another.
 pub struct Prover {
@@ -39,30 +34,14 @@ pub struct Prover {
     parameters: Mutex<BTreeMap<u64, Arc<MappedParameters>>>,
 }
 
-/// A job after the first stage.
-struct Prepared {
-    job: Job,
-    vanilla: Vec<Vec<u8>>,
-    plan: Plan,
-    took: Duration,
-}
-
-/// How a job is proven.
-enum Plan {
-    /// The stock engine, with the alarm text if the own engine has just failed.
-    Stock(Option<String>),
-    /// The own engine on the CPU.
-    Own,
-    /// The own engine on a GPU.
-    Kernels(Assignment),
-}
-
 struct Proven {
     proof: [u8; PROOF_BYTES],
     engine: Engine,
     /// The whole proof was made on a GPU.
     gpu: bool,
     kernels: Option<KernelSet>,
+    /// Only the own engine measures it.
+    card: Option<CardUse>,
     /// Why the own engine failed.
     alarm: Option<String>,
 }
@@ -79,59 +58,41 @@ impl Prover {
         }
     }
 
-    /// Starts its threads.
+    /// Starts its thread.
     pub fn start(self, queue: &Arc<Queue>) {
-        let (first, queue) = (Arc::new(self), Arc::clone(queue));
-        if !first.has_devices() {
-            spawn_essential(move || {
-                loop {
-                    if let Some(prepared) = first.prepare_next(&queue) {
-                        first.prove_prepared(&queue, prepared);
-                    }
-                }
-            });
-            return;
-        }
-        let (hand_over, taken) = sync_channel(0);
-        let (second, second_queue) = (Arc::clone(&first), Arc::clone(&queue));
+        let queue = Arc::clone(queue);
         spawn_essential(move || {
             loop {
-                let prepared = first.prepare_next(&queue);
-                if prepared.is_some_and(|prepared| hand_over.send(prepared).is_err()) {
-                    return;
-                }
-            }
-        });
-        spawn_essential(move || {
-            for prepared in taken {
-                second.prove_prepared(&second_queue, prepared);
+                self.run(&queue, &queue.next());
             }
         });
     }
 
-    fn has_devices(&self) -> bool {
-        !self.devices.gpus().is_empty()
+    /// Runs the job and sends the result.
+    fn run(&self, queue: &Queue, job: &Job) {
+        let (start, cpu_before) = (Instant::now(), cpu_time());
+        let result = self.prove(job);
+        job.phases.end();
+        let (ms, cpu_ms) = (millis(start.elapsed()), millis(cpu_time() - cpu_before));
+        let describe = |card: CardUse| {
+            let peak_mib = card.peak_bytes.map(|bytes| bytes >> 20);
+            json!({"busyMs": millis(card.busy), "peakMb": peak_mib, "vectors": card.vectors})
+        };
+        queue.finish(|| match result {
+            Ok(proven) => self.output.send(
+                json!({
+                    "type": "proof", "job": job.id, "proofType": job.proof_type.number(),
+                    "phases": job.phases.times(), "ms": ms, "cpuMs": cpu_ms, "peakRssMb": peak_rss_mib(),
+                    "engine": proven.engine.name(), "gpu": proven.gpu, "alarm": proven.alarm,
+                    "kernels": proven.kernels, "card": proven.card.map(describe),
+                }),
+                &proven.proof,
+            ),
+            Err(error) => self.output.failed(job.id, &error),
+        });
     }
 
-    /// Runs the first stage of the next job, and reports a failure.
-    fn prepare_next(&self, queue: &Queue) -> Option<Prepared> {
-        let job = queue.next();
-        let start = Instant::now();
-        match self.prepare(&job) {
-            Ok((vanilla, plan)) => Some(Prepared {
-                job,
-                vanilla,
-                plan,
-                took: start.elapsed(),
-            }),
-            Err(error) => {
-                queue.fail(&job, || self.output.failed(job.id, &error));
-                None
-            }
-        }
-    }
-
-    fn prepare(&self, job: &Job) -> Result<(Vec<Vec<u8>>, Plan), JobError> {
+    fn prove(&self, job: &Job) -> Result<Proven, JobError> {
         self.devices.check()?;
         job.phases.start("read");
         let vanilla = read_vanilla(job)?;
@@ -148,56 +109,14 @@ impl Prover {
             ));
         }
         let must_be_own = job.kernels.is_some() || job.memory == Memory::Low;
-        let plan = if !must_be_own && (job.stock || !lock(&self.own).is_default()) {
-            Plan::Stock(None)
-        } else if !self.has_devices() {
-            Plan::Own
-        } else {
-            match self.assign(job, &vanilla) {
-                Ok(assigned) => Plan::Kernels(assigned),
-                Err(error) => Plan::Stock(Some(self.give_up_own(job, error)?)),
-            }
-        };
-        job.phases.end();
-        Ok((vanilla, plan))
-    }
-
-    /// Runs the second stage and sends the result.
-    fn prove_prepared(&self, queue: &Queue, prepared: Prepared) {
-        let Prepared {
-            job,
-            vanilla,
-            plan,
-            took,
-        } = prepared;
-        if !queue.run(&job) {
-            return;
+        if !must_be_own && (job.stock || !lock(&self.own).is_default()) {
+            return self.prove_stock(job, vanilla, None);
         }
-        let start = Instant::now();
-        let result = self.prove(&job, vanilla, plan);
-        job.phases.end();
-        let ms = millis(took + start.elapsed());
-        queue.finish(|| match result {
-            Ok(proven) => self.output.send(
-                json!({
-                    "type": "proof", "job": job.id, "proofType": job.proof_type.number(),
-                    "phases": job.phases.times(), "ms": ms, "peakRssMb": peak_rss_mib(),
-                    "engine": proven.engine.name(), "gpu": proven.gpu, "alarm": proven.alarm,
-                    "kernels": proven.kernels,
-                }),
-                &proven.proof,
-            ),
-            Err(error) => self.output.failed(job.id, &error),
-        });
-    }
-
-    fn prove(&self, job: &Job, vanilla: Vec<Vec<u8>>, plan: Plan) -> Result<Proven, JobError> {
-        let ours = match plan {
-            Plan::Stock(alarm) => return self.prove_stock(job, vanilla, alarm),
-            Plan::Own => self
-                .prove_own(job, &vanilla, job.blst)
-                .or_else(|error| self.repeat_with_blst(job, &vanilla, error)),
-            Plan::Kernels(assigned) => self.prove_assigned(job, &vanilla, assigned),
+        let ours = if self.devices.gpus().is_empty() {
+            self.prove_on_cpu(job, &vanilla, job.blst)
+                .or_else(|error| self.repeat_with_blst(job, &vanilla, error))
+        } else {
+            self.prove_on_gpu(job, &vanilla)
         };
         ours.or_else(|error| {
             let alarm = self.give_up_own(job, error)?;
@@ -228,19 +147,20 @@ impl Prover {
             engine: Engine::Stock,
             gpu: device.was_on_gpu(),
             kernels: device.was_on_gpu().then_some(KernelSet::Bellperson),
+            card: None,
             alarm,
         })
     }
 
     fn open_own(&self, job: &Job, blst: bool) -> Result<Arc<OpenProver>, JobError> {
+        job.phases.set_engine(Engine::Own);
+        job.phases.start("params");
         // The key verifies the proof at the end. A missing key must fail now.
         lock(&self.folder).key(job.proof_type)?;
         lock(&self.own).load(job.proof_type, &lock(&self.folder), job.memory, blst)
     }
 
-    fn prove_own(&self, job: &Job, vanilla: &[Vec<u8>], blst: bool) -> Result<Proven, JobError> {
-        job.phases.set_engine(Engine::Own);
-        job.phases.start("params");
+    fn prove_on_cpu(&self, job: &Job, vanilla: &[Vec<u8>], blst: bool) -> Result<Proven, JobError> {
         let proof = on_cpu(&*self.open_own(job, blst)?, job, vanilla)?;
         self.verified(job, proof, None)
     }
@@ -256,7 +176,7 @@ impl Prover {
         if used_blst || !job.fallback || error.code != Code::ProofFailed {
             return Err(error);
         }
-        let proven = self.prove_own(job, vanilla, true)?;
+        let proven = self.prove_on_cpu(job, vanilla, true)?;
         let alarm = alarm(job, &format!("{}; blst made it again", error.reason));
         Ok(Proven {
             alarm: Some(alarm),
@@ -264,21 +184,7 @@ impl Prover {
         })
     }
 
-    fn assign(&self, job: &Job, vanilla: &[Vec<u8>]) -> Result<Assignment, JobError> {
-        job.phases.set_engine(Engine::Own);
-        job.phases.start("params");
-        self.open_own(job, false)?;
-        job.phases.start("circuit");
-        assign(&partition(job, vanilla), || job.phases.start("synthesis"))
-    }
-
-    fn prove_assigned(
-        &self,
-        job: &Job,
-        vanilla: &[Vec<u8>],
-        assignment: Assignment,
-    ) -> Result<Proven, JobError> {
-        job.phases.start("prove");
+    fn prove_on_gpu(&self, job: &Job, vanilla: &[Vec<u8>]) -> Result<Proven, JobError> {
         let kernels = job.kernels.unwrap_or_default();
         let open = self.open_own(job, false)?;
         let device = self.devices.watch(job.id, &self.output);
@@ -288,7 +194,7 @@ impl Prover {
                 listener.on_gpu_failure(&reason);
             }
         })));
-        let result = on_gpu(&open, job, vanilla, assignment, kernels);
+        let result = on_gpu(&open, job, vanilla, kernels);
         on_library_line(None);
         let proof = result.map_err(|error| {
             if error.code != Code::GpuFallback {
@@ -306,7 +212,7 @@ impl Prover {
     fn verified(
         &self,
         job: &Job,
-        Proof { bytes, fault }: Proof,
+        Proof { bytes, fault, card }: Proof,
         kernels: Option<KernelSet>,
     ) -> Result<Proven, JobError> {
         let key = lock(&self.folder).key(job.proof_type)?;
@@ -318,6 +224,7 @@ impl Prover {
                 engine: Engine::Own,
                 gpu: kernels.is_some(),
                 kernels,
+                card,
                 alarm: fault.map(|fault| alarm(job, &format!("{fault}; blst computed it again"))),
             }),
             Ok(false) => failed("the proof does not verify".to_string()),
@@ -361,10 +268,10 @@ fn alarm(job: &Job, reason: &str) -> String {
 /// Runs a bellperson call, and turns its log events and disk reads into frames.
 fn watched<T>(job: &Job, device: &Arc<Watch>, call: impl FnOnce() -> T) -> T {
     let (phases, device) = (Arc::clone(&job.phases), Arc::clone(device));
-    let gpu = GpuLock::new(job.background);
+    let turns = job.turns();
     on_library_line(Some(Arc::new(move |line| match line {
         LibraryLine::SynthesisEnd => phases.start("prove"),
-        LibraryLine::BeforeKernel if HAS_GPU_CODE => phases.pause().wait_for_gpu(&gpu),
+        LibraryLine::BeforeKernel if HAS_GPU_CODE => turns.wait_for_turn(),
         line => {
             device.take(&line);
         }

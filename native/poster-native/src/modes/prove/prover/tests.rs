@@ -83,22 +83,20 @@ fn the_stock_engine_runs_without_our_buffers_in_memory() {
         Arc::clone(&output),
     );
     let (sector, vanilla) = sample_vanilla(window, &randomness, 1);
-    let vanilla = vec![vanilla];
 
     lock(&prover.own)
         .load(window, &keys, Memory::Resident, false)
         .unwrap();
     assert!(lock(&prover.own).is_loaded());
 
-    let queue = Queue::default();
-    queue.add(job(output, randomness, sector)).unwrap();
-    let prepared = Prepared {
-        job: queue.next(),
-        vanilla,
-        plan: Plan::Stock(None),
-        took: Duration::ZERO,
+    let spool = folder.path().join("spool");
+    std::fs::write(&spool, vanilla).unwrap();
+    let job = Job {
+        spool,
+        stock: true,
+        ..job(output, randomness, sector)
     };
-    prover.prove_prepared(&queue, prepared);
+    prover.run(&Queue::default(), &job);
     assert_eq!(written.last().header["engine"], json!("stock"));
     assert!(!lock(&prover.own).is_loaded());
 }
