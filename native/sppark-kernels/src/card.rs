@@ -51,8 +51,7 @@ impl Card for Sppark {
     }
 
     fn release(&self, start: Address) -> CardResult {
-        check(poster_free(start))?;
-        check(poster_trim())
+        check(poster_free(start)).and(check(poster_trim()))
     }
 
     fn stage(

@@ -50,7 +50,7 @@ unsafe extern "C" {
         points: Address,
         scalars: Address,
         count: usize,
-        window_bits: u32,
+        sized_for: usize,
         in_g2: bool,
         is_on_card: bool,
     ) -> Error;

@@ -51,5 +51,5 @@ unsafe fn host_msm<P, S: Sum>(points: &[P], scalars: &[Exponent]) -> CardResult<
     // SAFETY: both slices have that many elements.
     let sum = unsafe { msm(bases, exponents, points.len(), false) };
     let trimmed = check(poster_trim());
-    sum.and_then(|sum| trimmed.map(|()| sum))
+    sum.and_then(|sum| trimmed.and(Ok(sum)))
 }

@@ -141,16 +141,16 @@ extern "C" Status poster_fft(fr_t* values, uint32_t log_size, bool inverse, bool
 }
 
 // On the card, the scalars are in Montgomery form. On the host they are integers, and sppark copies both operands in batches.
+// sppark chooses the width of its windows as for `sized_for` terms.
 template <class field_t>
-static RustError msm(void* result, void* points, fr_t* scalars, size_t count, uint32_t window_bits, bool is_on_card) {
+static RustError msm(void* result, void* points, fr_t* scalars, size_t count, size_t sized_for, bool is_on_card) {
     using point_t = jacobian_t<field_t>;
     using affine_t = Affine_t<field_t>;
     point_t& sum = *static_cast<point_t*>(result);
     affine_t* bases = static_cast<affine_t*>(points);
     return on_gpu([&](const gpu_t&) {
-        // sppark derives the width of its windows from an expected number of terms.
         // After a device fault, msm_t's destructor throws, which would abort the process. An exception leaks it instead.
-        auto* pippenger = new msm_t<xyzz_t<field_t>, point_t, affine_t, fr_t>{nullptr, size_t{256} << window_bits};
+        auto* pippenger = new msm_t<xyzz_t<field_t>, point_t, affine_t, fr_t>{nullptr, sized_for};
         RustError status = is_on_card
             ? pippenger->invoke(sum, dev_ptr_t<affine_t>{bases, count}, count, dev_ptr_t<fr_t>{scalars, count}, true)
             : pippenger->invoke(sum, slice_t<affine_t>{bases, count}, scalars, false);
@@ -159,6 +159,6 @@ static RustError msm(void* result, void* points, fr_t* scalars, size_t count, ui
     });
 }
 
-extern "C" Status poster_msm(void* sum, void* points, fr_t* scalars, size_t count, uint32_t window_bits, bool in_g2, bool is_on_card) {
-    return (in_g2 ? msm<fp2_t> : msm<fp_t>)(sum, points, scalars, count, window_bits, is_on_card);
+extern "C" Status poster_msm(void* sum, void* points, fr_t* scalars, size_t count, size_t sized_for, bool in_g2, bool is_on_card) {
+    return (in_g2 ? msm<fp2_t> : msm<fp_t>)(sum, points, scalars, count, sized_for, is_on_card);
 }

@@ -22,7 +22,8 @@ impl Sum for blst_p2 {
     const GROUP: Group = Group::G2;
 }
 
-/// sppark's own choice suits many small batches. One MSM for each chunk is faster with wider windows.
+/// sppark's own windows are narrow, so that it can copy one batch of terms while it sums another. With the operands on the card,
+/// wider windows save additions.
 fn window_bits(count: usize) -> u32 {
     count.ilog2().saturating_sub(6).clamp(10, 17)
 }
@@ -53,9 +54,14 @@ pub unsafe fn msm<S: Sum>(
     is_on_card: bool,
 ) -> CardResult<S> {
     let mut sum = S::default();
-    let (bits, in_g2) = (window_bits(count), S::GROUP == Group::G2);
+    // sppark's windows have eight bits less than the number of terms.
+    let sized_for = match is_on_card {
+        true => 1 << (window_bits(count) + 8),
+        false => count,
+    };
+    let in_g2 = S::GROUP == Group::G2;
     let result = ptr::from_mut(&mut sum).cast();
     // SAFETY: `result` has the layout of sppark's Jacobian point in that group.
-    check(unsafe { poster_msm(result, points, scalars, count, bits, in_g2, is_on_card) })?;
+    check(unsafe { poster_msm(result, points, scalars, count, sized_for, in_g2, is_on_card) })?;
     Ok(sum)
 }
