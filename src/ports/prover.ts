@@ -105,12 +105,26 @@ export type ProofEngine = 'own' | 'stock';
  */
 export type MemoryMode = 'resident' | 'streaming' | 'low';
 
+/** What one proof took of its card. */
+export interface CardUse {
+	/** The time in which the card worked. */
+	readonly busyMs: number;
+	/** The most memory that the proof held on the card. Null with bellperson's kernels. */
+	readonly peakMb: number | null;
+	/** How many of the proof's vectors stayed on the card. With 0, the host held them. */
+	readonly vectors: number;
+}
+
 export interface ProofOutput {
 	readonly proof: Uint8Array;
 	readonly phaseMs: Readonly<Record<string, number>>;
 	readonly device: string;
 	/** The worker's peak memory so far, if reported. */
 	readonly peakRssMb?: number;
+	/** The worker's CPU time for this proof, over all its threads, if reported. */
+	readonly cpuMs?: number;
+	/** Set if the own engine made the proof on a GPU. */
+	readonly card?: CardUse;
 	/** The engine that computed the proof, if reported. */
 	readonly engine?: ProofEngine;
 	readonly kernels?: GpuKernels;

@@ -6,8 +6,8 @@ import type {
 	BenchResult,
 	BenchStep,
 	CardCheck,
+	CardResult,
 	EngineResult,
-	InFlight,
 	Spread,
 	StockResult,
 } from '../../node/entry/bench.ts';
@@ -74,16 +74,16 @@ function engineTable(engines: readonly EngineResult[]): string {
 }
 
 export function renderBench(result: BenchResult): string {
-	const { slot, proof, sectors, engine, repetitions, firstMs, whole, phases, peakRssMb, partitionsPerHour } = result;
-	const { inFlight, stock, engines } = result;
+	const { slot, proof, sectors, engine, repetitions, firstMs, whole, phases, partitionsPerHour } = result;
+	const { card, stock, engines } = result;
 	const row = (what: string, spread: Spread): Row => ({ what, ...spread, share: spread.p50Ms / whole.p50Ms });
 	const rows = [...Object.entries(phases).map(([name, spread]) => row(name, spread)), row('whole proof', whole)];
-	const together = inFlight === null ? [] : [twoInFlight(inFlight)];
 	return [
 		`${proof} in ${slot} on ${madeBy(engine, result.device)}: a partition of ${countOf(sectors, 'sector')}, ${repetitions} proofs, all verified`,
 		renderTable(columns, rows),
-		`The first proof took ${duration(firstMs)}. Sequential throughput: ${countOf(partitionsPerHour, 'partition')} per hour.${memory(peakRssMb)}`,
-		...together,
+		`The first proof took ${duration(firstMs)}. Throughput: ${countOf(partitionsPerHour, 'partition')} per hour.`,
+		...hostUse(result),
+		...(card === null ? [] : [cardUse(card)]),
 		...(stock === null ? [] : [stockComparison(stock)]),
 		...(engines.length > 1 ? ['', engineTable(engines)] : []),
 	].join('\n');
@@ -100,15 +100,22 @@ function madeBy(engine: BenchResult['engine'], device: string): string {
 	return `${device} with ${engine === 'own' ? 'the built-in prover' : 'rust-fil-proofs'}`;
 }
 
-function twoInFlight({ partitionsPerHour, speedup, whole }: InFlight): string {
-	return `Pipelined throughput: ${countOf(partitionsPerHour, 'partition')} per hour (${speedup} x), at ${duration(whole.p50Ms)} per proof.`;
+function hostUse({ cpuMs, peakRssMb }: BenchResult): readonly string[] {
+	const figures = [
+		...(cpuMs === null ? [] : [`${duration(cpuMs)} of CPU time per proof.`]),
+		...(peakRssMb === null ? [] : [`Peak memory ${peakRssMb} MiB, mapped parameters included.`]),
+	];
+	return figures.length === 0 ? [] : [`Host: ${figures.join(' ')}`];
+}
+
+function cardUse({ busyMs, busyShare, peakMb, vectors }: CardResult): string {
+	const busy = `busy for ${duration(busyMs)} per proof, ${Math.round(busyShare * PERCENT)} % of the time.`;
+	const memory = peakMb === null ? '' : ` Peak memory ${peakMb} MiB.`;
+	const place = vectors === 0 ? 'The vectors were on the host.' : `${vectors} vectors stayed on the card.`;
+	return `Card: ${busy}${memory} ${place}`;
 }
 
 function stockComparison({ whole, phases, ratio }: StockResult): string {
 	const each = Object.entries(phases).map(([name, { p50Ms }]) => `${name} ${duration(p50Ms)}`);
 	return `rust-fil-proofs takes ${duration(whole.p50Ms)} (${each.join(', ')}). The built-in prover takes ${ratio} x that time.`;
-}
-
-function memory(peakRssMb: number | null): string {
-	return peakRssMb === null ? '' : ` Peak memory ${peakRssMb} MiB, mapped parameters included.`;
 }

@@ -48,12 +48,20 @@ export function readProof({ header, body }: NativeFrame, hello: FrameHeader): Pr
 		proof: new Uint8Array(body),
 		phaseMs: Object.fromEntries(Object.keys(phases).map((name) => [name, numberField(phases as FrameHeader, name)])),
 		...(typeof header['peakRssMb'] === 'number' && { peakRssMb: header['peakRssMb'] }),
+		...(typeof header['cpuMs'] === 'number' && { cpuMs: header['cpuMs'] }),
+		...readCardUse(header),
 		// A GPU worker reports `gpu: false` after a CPU fallback.
 		device: gpus.length > 0 && header['gpu'] !== false ? gpus.join(', ') + suffix : 'cpu',
 		...(isKernels(kernels) && { kernels }),
 		...readEngine(header),
 		...(typeof header['alarm'] === 'string' && { alarm: header['alarm'].slice(0, limits.errorChars) }),
 	};
+}
+
+function readCardUse({ card }: FrameHeader): Pick<ProofOutput, 'card'> {
+	const { busyMs, peakMb, vectors } = (card ?? {}) as Record<string, unknown>;
+	if (typeof busyMs !== 'number' || typeof vectors !== 'number') return {};
+	return { card: { busyMs, peakMb: typeof peakMb === 'number' ? peakMb : null, vectors } };
 }
 
 function readEngine({ engine }: FrameHeader): { readonly engine?: ProofEngine } {

@@ -3,14 +3,13 @@
  * so that the node can plan its first deadline with them. Every proof is verified.
  *
  * A slot can prove with two engines: the built-in prover (`own`) and rust-fil-proofs (`stock`). A GPU may also have
- * several sets of kernels, and a spare slot that prepares a second job meanwhile. `benchSlot` times these in turn.
+ * several sets of kernels. `benchSlot` times these in turn.
  *
- * Example: with 3 repetitions, a GPU slot proves the same synthetic partition 18 times.
+ * Example: with 3 repetitions, a GPU slot proves the same synthetic partition 12 times.
  *
  *     what is timed                          proofs               field of the result
- *     the kernels that the node would use    a warm-up, and 3     whole, phases
+ *     the kernels that the node would use    a warm-up, and 3     whole, phases, cpuMs, card
  *     its other set of kernels               a warm-up, and 3     engines
- *     the slot and its spare slot at once    3 each               inFlight
  *     rust-fil-proofs                        a warm-up, and 3     stock
  */
 import { rm } from 'node:fs/promises';
@@ -23,7 +22,7 @@ import { type PoStProofType, proofShape } from '../../../domain/proof.ts';
 import { openStore } from '../../../io/level/store.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
-import type { GpuKernels, ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../../ports/prover.ts';
+import type { CardUse, GpuKernels, ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../../ports/prover.ts';
 import type { Home } from '../../base/home/home.ts';
 import { lockHome } from '../../base/home/lock.ts';
 import { isReserveName } from '../workers/builtin-provers.ts';
@@ -60,12 +59,14 @@ export interface BenchResult extends SlotTimes {
 	readonly repetitions: number;
 	/** The worker's peak memory, if it reports that. */
 	readonly peakRssMb: number | null;
+	/** The median of the worker's CPU time for a proof, if it reports that. */
+	readonly cpuMs: number | null;
+	/** Null unless the own engine ran on a GPU. */
+	readonly card: CardResult | null;
 	/** This slot alone, one proof after another. */
 	readonly partitionsPerHour: number;
 	/** Milliseconds of each proof and each phase, in their order. */
 	readonly samples: readonly BenchSample[];
-	/** Throughput with the GPU's spare slot. Null without one, or with the stock engine. */
-	readonly inFlight: InFlight | null;
 	/** The stock engine's timings. Null unless the own engine ran and the stock engine fits into memory. */
 	readonly stock: StockResult | null;
 	/** Every engine that ran in this slot, the selected one first. */
@@ -84,15 +85,10 @@ export interface BenchSample {
 	readonly phaseMs: Readonly<Record<string, number>>;
 }
 
-/** Timings with two jobs in flight on one GPU. */
-export interface InFlight {
-	readonly spare: string;
-	readonly whole: Spread;
-	readonly partitionsPerHour: number;
-	/** Throughput relative to sequential proofs. */
-	readonly speedup: number;
-	/** Samples of both slots, including time spent waiting for the GPU. */
-	readonly samples: readonly (BenchSample & { readonly slot: string })[];
+/** The median of `busyMs`, the largest `peakMb`, and the fewest `vectors`. */
+export interface CardResult extends CardUse {
+	/** The part of the proofs' time in which the card worked, from 0 to 1. */
+	readonly busyShare: number;
 }
 
 export interface BenchOptions {
@@ -116,17 +112,17 @@ interface Bench extends BenchOptions {
 	readonly phaseOrder: Set<string>;
 }
 
-type TimedProof = ProofOutput & { readonly ms: number; readonly slot: string };
+type TimedProof = ProofOutput & { readonly ms: number };
 
 /** Runs one slot and type at a time. Rejects with `bench-refused`, `prover-…` or the signal's reason. */
 export async function benchProve(clock: Clock, options: BenchOptions): Promise<readonly BenchResult[]> {
 	const results: BenchResult[] = [];
 	for (const slot of options.workers.slots) {
-		if (slot.spareOf !== undefined) continue;
 		for (const proofType of options.proofTypes) {
 			if (!takesSamples(options.slotFilters, slot.name, proofType)) continue;
 			const circuit = circuitName(proofType);
-			const job = await options.workers.sample(proofType, options.signal);
+			// Copies of one sector would give a GPU other work than a real partition does.
+			const job = await options.workers.sample(proofType, options.signal, proofShape(proofType).partitionSectors);
 			const bench: Bench = { ...options, clock, job, circuit, phaseOrder: new Set() };
 			try {
 				results.push(await benchSlot(bench, slot, proofType));
@@ -148,7 +144,6 @@ async function benchSlot(bench: Bench, slot: ProverSlot, proofType: PoStProofTyp
 
 	const timeKernels = async (other: EngineRequest) => durationsOf(await warmUpAndRepeat(bench, slot, other));
 	const engines = await compareEngines(slot, { engine, kernels, whole }, timeKernels);
-	const inFlight = engine === 'own' ? await timeWithSpare(bench, slot, request, whole) : null;
 	// rust-fil-proofs runs last, because it would raise the peak memory reported for the built-in prover.
 	const stock = engine === 'own' && fitsStock(slot, proofType) ? await timeStock(bench, slot, whole) : null;
 	return {
@@ -163,33 +158,25 @@ async function benchSlot(bench: Bench, slot: ProverSlot, proofType: PoStProofTyp
 		whole,
 		phases: phasesOf(samples, bench.phaseOrder),
 		peakRssMb: Math.max(0, ...samples.map(({ peakRssMb = 0 }) => peakRssMb)) || null,
-		partitionsPerHour: perHour(1, whole.p50Ms),
+		cpuMs: spreadOf(samples.map(({ cpuMs = 0 }) => cpuMs)).p50Ms || null,
+		card: cardOf(samples),
+		partitionsPerHour: Math.round((10 * HOUR_MS) / whole.p50Ms) / 10,
 		samples: samples.map(({ ms, phaseMs }) => ({ ms, phaseMs })),
-		inFlight,
 		stock,
 		engines: stock === null ? engines : [...engines, stockRow(kernels !== null, stock.whole)],
 	};
 }
 
-/** Proves in a GPU's slot and its spare slot at once. `alone` has the slot's durations with one job at a time. */
-async function timeWithSpare(
-	bench: Bench,
-	slot: ProverSlot,
-	request: EngineRequest,
-	alone: Spread,
-): Promise<InFlight | null> {
-	const spare = bench.workers.slots.find(({ spareOf }) => spareOf === slot.name);
-	if (spare === undefined) return null;
-	const startedMs = bench.clock.now();
-	const samples = (await Promise.all([slot, spare].map((each) => proveRepeatedly(bench, each, request)))).flat();
-	const tookMs = Math.max(1, bench.clock.now() - startedMs);
-	if (samples.length === 0) return null;
+function cardOf(samples: readonly TimedProof[]): CardResult | null {
+	const uses = samples.flatMap(({ card, ms }) => (card === undefined ? [] : { ...card, ms }));
+	if (uses.length === 0) return null;
+	const busyMs = spreadOf(uses.map((use) => use.busyMs)).p50Ms;
+	const wholeMs = spreadOf(uses.map((use) => use.ms)).p50Ms;
 	return {
-		spare: spare.name,
-		whole: durationsOf(samples),
-		partitionsPerHour: perHour(samples.length, tookMs),
-		speedup: Math.round((100 * samples.length * alone.p50Ms) / tookMs) / 100,
-		samples: samples.map(({ slot, ms, phaseMs }) => ({ slot, ms, phaseMs })),
+		busyMs,
+		busyShare: Math.round((100 * busyMs) / Math.max(1, wholeMs)) / 100,
+		peakMb: Math.max(...uses.map(({ peakMb }) => peakMb ?? 0)) || null,
+		vectors: Math.min(...uses.map(({ vectors }) => vectors)),
 	};
 }
 
@@ -226,7 +213,7 @@ async function proveOnce(bench: Bench, slot: ProverSlot, request: EngineRequest,
 	onStep({ ...step, phase: null });
 	const { ok, detail } = await workers.verifier.verifyPost(job.statement, output.proof, signal);
 	if (!ok) throw invalidProof(slot.name, circuit, detail);
-	return { ...output, ms, slot: slot.name };
+	return { ...output, ms };
 }
 
 function durationsOf(samples: readonly BenchSample[]): Spread {
@@ -240,10 +227,6 @@ function phasesOf(samples: readonly BenchSample[], order: ReadonlySet<string>): 
 	);
 }
 
-function perHour(proofs: number, tookMs: number): number {
-	return Math.round((HOUR_MS * 10 * proofs) / tookMs) / 10;
-}
-
 /** Saves the timings in the node's store. Rejects with `home-in-use` or `store-…`. */
 export async function saveBench(home: Home, results: readonly BenchResult[], log: Log): Promise<void> {
 	const lock = await lockHome(home.paths.lock);
@@ -251,11 +234,9 @@ export async function saveBench(home: Home, results: readonly BenchResult[], log
 		const store = await openStore(home.paths.store, home.identity.id);
 		try {
 			const times = await ProofTimes.load(store, log);
-			for (const { slot, proofType, device, engine, samples: alone, inFlight } of results) {
+			for (const { slot, proofType, device, engine, samples } of results) {
 				const provedBy = { device, ...(engine !== null && { engine }) };
-				// A running node also keeps two jobs in flight, so its estimates must include the wait for the GPU.
-				const samples = [...alone.map((sample) => ({ ...sample, slot })), ...(inFlight?.samples ?? [])];
-				for (const sample of samples) await times.learn(sample.slot, proofType, { ...sample, ...provedBy });
+				for (const sample of samples) await times.learn(slot, proofType, { ...sample, ...provedBy });
 				// A reserve slot's time must not become the node's estimate.
 				if (isReserveName(slot)) continue;
 				// Beside the timings of each slot, the core keeps one list of durations for the whole node.

@@ -3,10 +3,12 @@ import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { renderBench } from '../../../../../src/cli/render/bench.ts';
 import { keys, readNumbers } from '../../../../../src/core/runtime/index.ts';
 import { actorId, hex32, type MonoMs } from '../../../../../src/domain/ids.ts';
 import { Ed25519Identity } from '../../../../../src/io/identity/ed25519.ts';
 import { openStore } from '../../../../../src/io/level/store.ts';
+import { readProof } from '../../../../../src/io/native/proving/prove-frames.ts';
 import { createHome } from '../../../../../src/node/base/home/home.ts';
 import { lockHome } from '../../../../../src/node/base/home/lock.ts';
 import {
@@ -72,26 +74,44 @@ test('each slot is warmed up and benchmarked for its proof types, with phases in
 	assert.equal(files.length, 3);
 });
 
-test('a GPU is also benchmarked with two jobs in flight when the own engine runs', async () => {
-	const slot = new FakeProverSlot('a');
-	const spare = new FakeProverSlot('a-ahead', 'a');
-	const workers = { slots: [slot, spare], sample, verifier: new FakeVerifier() };
-	const steps: BenchStep[] = [];
-	const measured = () => benchProve(systemClock, options({ workers, proofTypes: [10] }, steps));
-	const [byNobody, ...none] = await measured();
-	assert.deepEqual([byNobody?.inFlight, none], [null, []], 'the spare slot alone tells nothing');
-	slot.engine = 'own';
-	spare.engine = 'own';
-	const [result] = await measured();
-	assert.deepEqual(
-		result?.inFlight?.samples.map((each) => each.slot),
-		['a', 'a', 'a-ahead', 'a-ahead'],
-	);
-	const ofSpare = steps.findIndex(({ slot: name }) => name === 'a-ahead');
-	assert.ok(ofSpare < steps.findLastIndex(({ slot: name }) => name === 'a'), 'neither waits for the other');
-	assert.equal(result.inFlight.whole.proofs, 4);
-	assert.ok(result.inFlight.partitionsPerHour > 0);
-	assert.equal(result.whole.proofs, 2, 'those alone are another matter');
+/** Benchmarks a slot whose proofs take 10 s each, and whose worker adds these fields to its `proof` frames in turn. */
+async function benchFrames(...frames: object[]) {
+	let now = 0;
+	const sectorCounts = [];
+	class Framed extends FakeProverSlot {
+		override async prove(...order: Parameters<FakeProverSlot['prove']>): Promise<ProofOutput> {
+			now += 10_000;
+			const { proof } = await super.prove(...order);
+			return readProof({ header: { phases: {}, ...frames.shift() }, body: proof }, { gpus: ['a card'] });
+		}
+	}
+	const counted = (proofType, _signal, sectors) => {
+		sectorCounts.push(sectors);
+		return sample(proofType);
+	};
+	const workers = { slots: [new Framed('a')], sample: counted, verifier: new FakeVerifier() };
+	const clock = { ...systemClock, now: () => now as MonoMs };
+	const [result] = await benchProve(clock, options({ workers, proofTypes: [13], repetitions: 3 }));
+	return { result, sectorCounts, text: renderBench(result) };
+}
+
+test('a full partition shows what it takes of the host and of the card, without the warm-up', async () => {
+	const frame = (cpuMs, busyMs, peakMb) => ({ cpuMs, peakRssMb: 1500, card: { busyMs, peakMb, vectors: 3 } });
+	const warmUp = frame(99_000, 100, 99_000);
+	const proofs = [frame(40_000, 9000, 14_000), frame(45_000, 8000, 14_500), frame(42_000, 7000, 14_000)];
+	const { result, sectorCounts, text } = await benchFrames(warmUp, ...proofs);
+	assert.deepEqual(sectorCounts, [2349]);
+	assert.deepEqual([result.cpuMs, result.card], [42_000, { busyMs: 8000, busyShare: 0.8, peakMb: 14_500, vectors: 3 }]);
+	assert.match(text, /^Host: 42\S* ?s of CPU time per proof\. Peak memory 1500 MiB/m);
+	assert.match(text, /^Card: busy for 8.* 80 % of the time\. Peak memory 14500 MiB\. 3 vectors stayed on the card/m);
+});
+
+test('figures that a prover does not report are left out', async () => {
+	const external = await benchFrames();
+	assert.deepEqual([external.result.cpuMs, external.result.card], [null, null]);
+	assert.doesNotMatch(external.text, /Host:|Card:/);
+	const bellperson = await benchFrames({}, { card: { busyMs: 5000, peakMb: null, vectors: 0 } });
+	assert.match(bellperson.text, /^Card: .* 50 % of the time\. The vectors were on the host\.$/m);
 });
 
 test('the own engine is compared with the same number of stock proofs', async () => {
@@ -133,7 +153,7 @@ test('results are saved for the node, unless it is running', async (t) => {
 		meshKey: new Uint8Array(32),
 		operator: { key: Ed25519Identity.generate() },
 	});
-	const device = [new FakeProverSlot('a'), new FakeProverSlot('a-ahead', 'a'), new FakeProverSlot('b')];
+	const device = [new FakeProverSlot('a'), new FakeProverSlot('b')];
 	for (const slot of device) slot.engine = 'own';
 	const workers = { slots: device, sample, verifier: new FakeVerifier() };
 	const results = await benchProve(systemClock, options({ workers, proofTypes: [10] }));
@@ -145,13 +165,12 @@ test('results are saved for the node, unless it is running', async (t) => {
 	const store = await openStore(home.paths.store, home.identity.id);
 	t.after(() => store.close());
 	const durations = readNumbers(await store.get(keys.durations(10)));
-	assert.equal(durations.length, 8, 'two proofs each, and two more of both in flight');
+	assert.equal(durations.length, 4, 'two proofs each');
 	const times = await ProofTimes.load(store, log);
 	assert.deepEqual(
 		times.all().map(({ slot, proof, whole }) => [slot, proof, whole.proofs]),
 		[
-			['a', 'window 2KiB', 4],
-			['a-ahead', 'window 2KiB', 2],
+			['a', 'window 2KiB', 2],
 			['b', 'window 2KiB', 2],
 		],
 	);
