@@ -12,7 +12,7 @@ export interface ProofPhase {
 	readonly phase: string;
 	/**
 	 * `progress`: the phase has computed or read something since the last report.
-	 * `waits`: the job lost its worker through no fault of its own, and its phases will restart.
+	 * `waits`: the job lost its worker. If another engine gets the job, its phases restart.
 	 */
 	readonly state: 'start' | 'progress' | 'end' | 'waits';
 	/** Finished share of the phase, with `progress`. 0 if the worker does not know it. */
@@ -101,9 +101,13 @@ export type ProofEngine = 'own' | 'stock';
 
 /**
  * How the own engine uses host memory. `resident` keeps the parameters in memory. `streaming` reads them once per proof.
- * `low` also streams, on a machine too small for the stock engine, which is then no fallback.
+ * `pinned` and `low` do the same on a machine too small for the stock engine, which is then no fallback.
  */
-export type MemoryMode = 'resident' | 'streaming' | 'low';
+export type MemoryMode = 'resident' | 'streaming' | 'pinned' | 'low';
+
+export function hasRoomForStock(mode: MemoryMode | undefined): boolean {
+	return mode !== 'pinned' && mode !== 'low';
+}
 
 /** What one proof took of its card. */
 export interface CardUse {
@@ -144,10 +148,6 @@ export interface ProofOutput {
  */
 export interface ProverSlot {
 	readonly name: string;
-	/**
-	 * Set on a device's second slot, which overlaps its job with that of the named slot. It needs no separate benchmark.
-	 */
-	readonly spareOf?: string | undefined;
 	/** Identifies a shared worker: slots that share one hold the same object. Absent for a dedicated worker. */
 	readonly program?: object;
 	/** Set for built-in slots. */

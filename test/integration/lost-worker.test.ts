@@ -1,16 +1,15 @@
 /**
- * A proof can lose its shared worker when another job ends. The wait must not count as a hang, and the first attempt
- * must not affect progress or time estimates.
+ * A GPU's proof can lose its worker, and then go to another engine. The look at the card in between must not count as a
+ * hang, and the first attempt must not affect progress or time estimates.
  */
 
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { mock, test } from 'node:test';
 import type { Event } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { PosterError } from '../../src/domain/errors.ts';
 import { limits } from '../../src/domain/limits.ts';
-import type { WorkItem } from '../../src/domain/work.ts';
-import { GpuDevice } from '../../src/io/native/gpu/gpu-device.ts';
+import { GpuSlot } from '../../src/io/native/gpu/gpu-slot.ts';
 import { GpuWatch, NO_PROBES } from '../../src/io/native/gpu/gpu-watch.ts';
 import { StepTimes } from '../../src/node/base/runtime/step-times.ts';
 import { ManifestStore } from '../../src/node/proving/chain/manifest-store.ts';
@@ -28,13 +27,8 @@ import { fakeManifest, workOf } from '../support/work-items.ts';
 const PHASE_MS = { read: 1_000, circuit: 5_000, synthesis: 60_000, prove: 110_000 };
 const WHOLE_MS = 176_000;
 const MADE: ProofOutput = { proof: new Uint8Array(192), phaseMs: PHASE_MS, device: 'a GPU', engine: 'own' };
-const FIRST = 'gpu-0';
-const SPARE = 'gpu-0-ahead';
-
-const died = (exitCode: number | null): PosterError =>
-	new PosterError('prover-crashed', 'gone', {
-		cause: new PosterError('native-exited', 'gone', { meta: { exitCode } }),
-	});
+const SLOT = 'gpu-0';
+const DEVICE_ERROR = new PosterError('prover-failed', 'left', { meta: { code: 'gpu-fallback' } });
 
 interface Attempt extends PromiseWithResolvers<ProofOutput> {
 	readonly heard: (phase: ProofPhase) => void;
@@ -49,6 +43,7 @@ class WorkerSlot implements ProverSlot {
 	}
 	prove(_: ProofJob, heard: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput> {
 		const end = Promise.withResolvers<ProofOutput>();
+		if (signal.aborted) return Promise.reject(new PosterError('prover-cancelled', 'cancelled'));
 		signal.addEventListener('abort', () => end.reject(new PosterError('prover-cancelled', 'cancelled')));
 		this.attempts.push({ ...end, heard });
 		return end.promise;
@@ -65,23 +60,30 @@ class WorkerSlot implements ProverSlot {
 
 async function setUp() {
 	const clock = new ManualClock();
-	const first = new WorkerSlot(FIRST);
-	const spare = new WorkerSlot(SPARE);
+	const worker = new WorkerSlot(SLOT);
+	const smiAnswer = Promise.withResolvers<object>();
+	const status = mock.fn(() => smiAnswer.promise);
+	const slot = new GpuSlot(worker, new GpuWatch(SLOT, { ...NO_PROBES, status }, clock, 30_000));
+	const withSecondEngine = { prove: (...order) => slot.prove(...order).catch(() => slot.prove(...order)) };
+	/** Fails the first attempt, and returns the second. nvidia-smi takes `smiMs` in between. */
+	const retry = async (lost: Attempt, smiMs: number): Promise<Attempt> => {
+		lost.reject(DEVICE_ERROR);
+		await until('nvidia-smi runs', () => status.mock.callCount() > 0);
+		clock.advance(smiMs);
+		smiAnswer.resolve({});
+		return worker.attempt(2);
+	};
 	const store = new MemoryStore();
 	const proofTimes = await ProofTimes.load(store, memoryLog());
 	const manifestStore = new ManifestStore(store);
 	const manifest = fakeManifest(1, 2);
 	await manifestStore.put(manifest);
 	const work = workOf(manifest);
-	const other: WorkItem = { ...work, id: '11'.repeat(32) as WorkItem['id'] };
-	for (const slot of [FIRST, SPARE]) await proofTimes.learn(slot, work.proofType, { ms: WHOLE_MS, ...MADE });
+	await proofTimes.learn(SLOT, work.proofType, { ms: WHOLE_MS, ...MADE });
 	const events: Event[] = [];
 	const proving = new Proving(
 		{
-			...(await supervised(new GpuDevice([first, spare], new GpuWatch(FIRST, NO_PROBES, clock, 30_000)).slots, {
-				clock,
-				proofTimes,
-			})),
+			...(await supervised([slot], { clock, proofTimes, engines: { manage: () => withSecondEngine } })),
 			manifestStore,
 			clock,
 			log: memoryLog(),
@@ -94,9 +96,9 @@ async function setUp() {
 			progressed: { emit: () => undefined },
 		},
 	);
-	const prove = (item: WorkItem, slot: string): Promise<void> => {
+	const prove = (): Promise<void> => {
 		const patience = { attempts: 0, spareMs: Number.MAX_SAFE_INTEGER };
-		return proving.prove({ type: 'prove', work: item, slot, skipped: Bitfield.empty, ...patience });
+		return proving.prove({ type: 'prove', work, slot: SLOT, skipped: Bitfield.empty, ...patience });
 	};
 	const failures = (): string[] =>
 		events.flatMap((event) => (event.type === 'prove-failed' ? [`${event.slot} ${event.code}`] : []));
@@ -108,43 +110,32 @@ async function setUp() {
 			heard({ phase, state: 'end', ms: PHASE_MS[phase] });
 		}
 	};
-	return { clock, first, spare, proofTimes, events, work, other, prove, failures, run };
+	return { clock, worker, retry, proofTimes, events, work, prove, failures, run };
 }
 
 const ALL = ['read', 'circuit', 'synthesis', 'prove'] as const;
 
 test('waiting for a worker is not a hang, and the proof time excludes the wait and the lost attempt', async () => {
-	const { clock, first, spare, proofTimes, events, work, other, prove, failures, run } = await setUp();
-	const runs = [prove(work, FIRST), prove(other, SPARE)];
-	const one = await first.attempt(1);
-	const two = await spare.attempt(1);
-	one.heard({ phase: 'prove', state: 'start', engine: 'own' });
-	two.heard({ phase: 'read', state: 'start' });
+	const { clock, worker, retry, proofTimes, events, work, prove, failures, run } = await setUp();
+	const ended = prove();
+	const lost = await worker.attempt(1);
+	lost.heard({ phase: 'read', state: 'start' });
 	clock.advance(500);
-	one.reject(died(null));
-	two.reject(died(null));
-	const again = await first.attempt(2);
+	const again = await retry(lost, 3 * limits.hedgeLeastMs);
 	run(again, ALL);
-	assert.deepEqual([failures(), spare.attempts.length], [[], 1], 'it waits for one that is well');
 	again.resolve(MADE);
-	const last = await spare.attempt(2);
-	// The worker restarts.
-	clock.advance(limits.hedgeLeastMs);
-	run(last, ALL);
-	last.resolve(MADE);
-	await Promise.all(runs);
+	await ended;
 	const took = events.flatMap((event) => (event.type === 'proved' ? [event.proveMs] : []));
-	assert.deepEqual([failures(), took], [[], [WHOLE_MS, WHOLE_MS]]);
-	for (const slot of [FIRST, SPARE]) assert.equal(proofTimes.whole(slot, work.proofType)?.p95Ms, WHOLE_MS);
+	assert.deepEqual([failures(), took], [[], [WHOLE_MS]]);
+	assert.equal(proofTimes.whole(SLOT, work.proofType)?.p95Ms, WHOLE_MS);
 });
 
 test('a second attempt reports its own progress and is cancelled if it hangs', async () => {
-	const { clock, spare, events, work, prove, failures, run } = await setUp();
-	const ended = prove(work, SPARE);
-	const lost = await spare.attempt(1);
+	const { clock, worker, retry, events, prove, failures, run } = await setUp();
+	const ended = prove();
+	const lost = await worker.attempt(1);
 	run(lost, ['read', 'circuit', 'synthesis']);
-	lost.reject(died(0));
-	const again = await spare.attempt(2);
+	const again = await retry(lost, 0);
 	run(again, ['read']);
 	const last = events.findLast(({ type }) => type === 'prove-progress');
 	assert.ok(last?.type === 'prove-progress');
@@ -152,5 +143,5 @@ test('a second attempt reports its own progress and is cancelled if it hangs', a
 	again.heard({ phase: 'circuit', state: 'start', engine: 'own' });
 	clock.advance(Math.max(2 * PHASE_MS.circuit, limits.hedgeLeastMs));
 	await ended;
-	assert.deepEqual(failures(), [`${SPARE} prover-hung`]);
+	assert.deepEqual(failures(), [`${SLOT} prover-hung`]);
 });

@@ -28,8 +28,6 @@ export interface CoreConfig {
 	readonly slots: readonly string[];
 	/** Those of `slots` that prove only what the mesh's other slots cannot finish in time. */
 	readonly reserveSlots?: readonly string[];
-	/** Each spare slot, with the slot whose GPU it shares. */
-	readonly spareSlots?: readonly { readonly slot: string; readonly spareOf: string }[];
 	/** A slot without a filter accepts all of `proofTypes`. */
 	readonly slotFilters: readonly SlotFilter[];
 	/** The WindowPoSt proof types that the slots support. */

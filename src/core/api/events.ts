@@ -69,7 +69,7 @@ export type Event =
 	  }
 	/** The slot's proof times. Sent at startup and after each valid proof. */
 	| { readonly type: 'slot-time'; readonly slot: string; readonly estimate: ProofEstimate }
-	/** The slot's supervisor has judged a proof. The state also applies to its spare slot. */
+	/** The slot's supervisor has judged a proof. */
 	| { readonly type: 'slot-state'; readonly slot: string; readonly state: SlotState; readonly failures: number }
 
 	/** A new head of the full node. It may skip null rounds, or be lower after a reorg. */

@@ -4,7 +4,7 @@ import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { circuitName } from '../../domain/parameters.ts';
 import type { EventOf } from '../api.ts';
-import { clearAlarm, del, keys, markRecordChanged, type Runtime, raiseAlarm } from '../runtime/index.ts';
+import { clearAlarm, del, keys, markRecordChanged, raiseAlarm } from '../runtime/index.ts';
 import { isReserve, splitReserves, type Uses } from './state.ts';
 
 const FALLBACK_ADVICE =
@@ -45,7 +45,7 @@ export function freeSlot(state: Uses<'slots'>, work: WorkId, slot: string): void
 }
 
 export function isFailing(state: Uses<'slots'>, slot: string): boolean {
-	return state.slots.states.get(mainSlotOf(state, slot))?.state === 'failing';
+	return state.slots.states.get(slot)?.state === 'failing';
 }
 
 /**
@@ -53,19 +53,11 @@ export function isFailing(state: Uses<'slots'>, slot: string): boolean {
  * before a reserve slot's proof would. So the core still counts on the slot until that retry fails.
  */
 export function hasFailedRetry(state: Uses<'slots'>, slot: string): boolean {
-	return (state.slots.states.get(mainSlotOf(state, slot))?.failures ?? 0) > 1;
-}
-
-/**
- * A GPU can have a spare slot, which prepares the next proof. It uses the worker of the GPU's main slot, and so shares
- * its state. Returns that main slot, or `name` for any other slot.
- */
-export function mainSlotOf({ config }: Runtime, name: string): string {
-	return config.spareSlots?.find(({ slot }) => slot === name)?.spareOf ?? name;
+	return (state.slots.states.get(slot)?.failures ?? 0) > 1;
 }
 
 export function hasFailedLast(state: Uses<'slots'>, slot: string): boolean {
-	return isFailing(state, slot) || state.slots.states.get(mainSlotOf(state, slot))?.state === 'retrying';
+	return isFailing(state, slot) || state.slots.states.get(slot)?.state === 'retrying';
 }
 
 export function onSlotState(state: Uses<'slots'>, event: EventOf<'slot-state'>): void {

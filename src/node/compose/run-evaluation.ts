@@ -144,7 +144,7 @@ async function openNode(options: StartOptions, stack: AsyncDisposableStack): Pro
 		part?.start(fatal);
 		stack.defer(() => part?.stop());
 	}
-	await startInventory(node, members, node.workers.slots, proving.engines, { list: () => [] }, signal);
+	await startInventory(node, members, proving.engines, { list: () => [] }, signal);
 	const observe = situations(node, { members, health, modes, history: new History(node.store, node.clock) });
 	// The tasks end before the components that they use.
 	stack.use(node.tasks);

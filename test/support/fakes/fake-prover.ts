@@ -22,13 +22,11 @@ export class FakeProverSlot implements ProverSlot {
 	/** The simulated number of worker exits. */
 	deaths = 0;
 
-	readonly spareOf: string | undefined;
 	/** The engine that the slot reports. */
 	engine: ProofEngine | undefined;
 
-	constructor(name: string, spareOf?: string) {
+	constructor(name: string) {
 		this.name = name;
-		this.spareOf = spareOf;
 	}
 
 	/** A proof that runs stays in its last phase until `release`. */

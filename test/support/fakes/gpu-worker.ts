@@ -1,5 +1,5 @@
 /**
- * A fake CUDA build of `poster-native prove` with one device. It prepares the next job while one runs.
+ * A fake CUDA build of `poster-native prove` with one device.
  * The spool name selects the outcome: `quick` finishes immediately, `held` runs until cancelled, `dies` exits silently,
  * and `leaves` stops using the GPU. Proofs are all zeros. No job reaches the device while the worker is paused.
  * If FAKE_DRIVER names the state file of the stand-in nvidia-smi, the worker looks up its card there, once.
@@ -61,8 +61,8 @@ function take({ header }: NativeFrame): void {
 		return;
 	}
 	if (header['type'] === 'prove') {
-		phase(header, 'synthesis', 'start');
-		phase(header, 'synthesis', 'end');
+		phase(header, 'circuit', 'start');
+		phase(header, 'circuit', 'end');
 		waiting.push(header);
 		toDevice();
 		return;

@@ -19,7 +19,6 @@ import {
 	filterOf,
 	hasFailedLast,
 	hasFailedRetry,
-	mainSlotOf,
 	ownCapacity,
 	publishedTimes,
 	slotProofMs,
@@ -72,9 +71,7 @@ export function slotAccepts(state: LeasesContext, name: string, partition: Parti
 
 function localSlots(state: LeasesContext, outlook: Outlook): readonly MeshSlot[] {
 	const { names, busy } = state.slots;
-	const isUnreliable = (slot: string): boolean =>
-		hasFailedLast(state, slot) ||
-		names.some((other) => mainSlotOf(state, other) === mainSlotOf(state, slot) && isSlotStalled(state, other));
+	const isUnreliable = (slot: string): boolean => hasFailedLast(state, slot) || isSlotStalled(state, slot);
 	// The roster may grant this node fewer slots than it has. The busy ones are then kept.
 	return names
 		.filter((slot) => (outlook === 'hopeful' ? !hasFailedRetry(state, slot) : !isUnreliable(slot)))

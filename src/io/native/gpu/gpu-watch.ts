@@ -1,7 +1,7 @@
 /**
  * Gathers the evidence for a GPU slot's health. gpu-health.ts defines the states, and decides between them.
  *
- * `GpuDevice` reports how each job ended. A periodic probe also reads nvidia-smi and the worker's hello, which is the
+ * `GpuSlot` reports how each job ended. A periodic probe also reads nvidia-smi and the worker's hello, which is the
  * `ready` frame in which it lists its cards. A worker sends that only at its start, so it takes a new process to find
  * out whether the driver still offers the card.
  */

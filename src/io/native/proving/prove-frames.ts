@@ -4,7 +4,15 @@
  */
 import { limits } from '../../../domain/limits.ts';
 import { PROOF_BYTES } from '../../../domain/proof.ts';
-import type { GpuInfo, GpuKernels, ProofEngine, ProofJob, ProofOutput, ProofPhase } from '../../../ports/prover.ts';
+import type {
+	GpuInfo,
+	GpuKernels,
+	MemoryMode,
+	ProofEngine,
+	ProofJob,
+	ProofOutput,
+	ProofPhase,
+} from '../../../ports/prover.ts';
 import { type FrameHeader, frameError, type NativeFrame, numberField, textField } from '../worker/frame.ts';
 
 /** An option is sent only if it differs from the worker's default. The job's body is the list of its sectors. */
@@ -25,6 +33,12 @@ export function proveHeader(job: ProofJob): FrameHeader {
 		...(fallback === false && { fallback }),
 		...(background === true && { background }),
 	};
+}
+
+/** The worker knows no `pinned` mode. That is its `resident` mode without the fallback to rust-fil-proofs. */
+export function memoryFields(memory: MemoryMode | undefined): FrameHeader {
+	if (memory === 'pinned') return { memory: 'resident', fallback: false };
+	return memory === undefined ? {} : { memory };
 }
 
 export function readPhase(header: FrameHeader): ProofPhase {

@@ -28,7 +28,7 @@ import { booleanField, type FrameHeader, frameError, type NativeFrame, textField
 import { CANCELLED, type NativeChild, type NativeJob } from '../worker/native-child.ts';
 import { encodeSectorList } from '../worker/sector-list.ts';
 import { lockWaitOf } from './lock-wait.ts';
-import { proveHeader, readGpuInfo, readGpus, readPhase, readProof } from './prove-frames.ts';
+import { memoryFields, proveHeader, readGpuInfo, readGpus, readPhase, readProof } from './prove-frames.ts';
 
 /** Time for a worker to cancel a proof before it is killed. A cancel must complete within 1 s. */
 const NATIVE_CANCEL_MS = 500;
@@ -150,7 +150,7 @@ export class NativeProverSlot implements ProverSlot, BuiltInWorker {
 			const request = await Promise.race([this.#dialect.request(job), aborted.promise]);
 			if (request === undefined) throw cancelled(signal);
 
-			const header = { ...request.header, ...(this.memory !== undefined && { memory: this.memory }) };
+			const header = { ...request.header, ...memoryFields(this.memory) };
 			native.send(header, request.body).catch((cause) => replies.proof.reject(toSlotError(cause)));
 			const output = await Promise.race([replies.proof.promise, aborted.promise]);
 			if (output !== undefined) return output;

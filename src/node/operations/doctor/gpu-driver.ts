@@ -21,8 +21,7 @@ const FIRST_DRIVERS: ReadonlyMap<number, number> = new Map([
 const WITHOUT_MACHINE_CODE: ReadonlySet<number> = new Set([9, 10, 11]);
 
 export async function* checkGpuDrivers(workers: Pick<Workers, 'builtIn' | 'probes'>, isStopped: boolean): Findings {
-	for (const [{ name, spareOf }, worker] of workers.builtIn) {
-		if (spareOf !== undefined) continue;
+	for (const [{ name }, worker] of workers.builtIn) {
 		// The workers of a stopped node may still be starting. The check of the slots reports one that fails.
 		if (isStopped) await Promise.allSettled([workers.probes.get(name)?.()]);
 		if (worker.gpu?.cuda !== undefined) yield judgeDriver(name, worker.gpu.cuda);

@@ -44,7 +44,7 @@ export async function readProofKeys({ proofs, prover }: Config, verifier: Verifi
 	const hasSlots = prover !== undefined && prover.slots.length > 0;
 	const provable = hasSlots ? await provableTypes(folder, option, windowKeys, log) : [];
 	const verifiable = windowKeys.map(({ proofType }) => proofType);
-	return { keysHash, ...planSlots({ proofs, prover }, { own: provable, verifiable }) };
+	return { keysHash, ...planSlots({ prover }, { own: provable, verifiable }) };
 }
 
 /** The WinningPoSt types that a node supports. */

@@ -34,7 +34,7 @@ export interface CardCheckOptions extends Pick<BenchOptions, 'workers' | 'proofT
 	readonly onStart: (check: Omit<CardCheck, 'ms' | 'error'>) => void;
 }
 
-/** Proves one partition for each GPU slot, set of kernels and sector size. CPU, reserve and spare slots prove nothing. */
+/** Proves one partition for each GPU slot, set of kernels and sector size. CPU slots prove nothing. */
 export async function checkCards(clock: Clock, options: CardCheckOptions): Promise<readonly CardCheck[]> {
 	const { config, workers, proofTypes, slotFilters, onStart, signal } = options;
 	const gpuSlots = (config.prover?.slots ?? []).flatMap((slot, index) =>

@@ -12,7 +12,13 @@ import { z } from 'zod';
 import { gpuBytesNeeded } from '../../../domain/circuit-size.ts';
 import { assert } from '../../../domain/errors.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
-import type { BuiltInWorker, GpuInfo, GpuKernels, ProverSlot } from '../../../ports/prover.ts';
+import {
+	type BuiltInWorker,
+	type GpuInfo,
+	type GpuKernels,
+	hasRoomForStock,
+	type ProverSlot,
+} from '../../../ports/prover.ts';
 
 /**
  * Delay before a failed engine is tried again. It grows fourfold with each failure, because a trial is a whole proof.
@@ -33,7 +39,7 @@ export function kernelsInOrder(gpu: GpuInfo | undefined): readonly GpuKernels[] 
 
 /** rust-fil-proofs needs more memory than the built-in prover, both on the host and on a card. */
 export function fitsStock({ gpu, memory }: Pick<ProverSlot, 'gpu' | 'memory'>, proofType: PoStProofType): boolean {
-	return memory !== 'low' && (gpu?.memoryBytes ?? Infinity) >= gpuBytesNeeded(proofType, 'stock');
+	return hasRoomForStock(memory) && (gpu?.memoryBytes ?? Infinity) >= gpuBytesNeeded(proofType, 'stock');
 }
 
 /** The engines that a worker can run, in order of preference. */

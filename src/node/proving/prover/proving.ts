@@ -99,8 +99,8 @@ export class Proving {
 		const { enqueue, proofTimes, progressed } = this.#options;
 		const { work, slot: name, skipped, attempts, spareMs, leftMs, fitMs, usualMs } = effect;
 		const startedMs = clock.now();
-		const slot = slots.find((candidate) => candidate.name === name);
-		if (slot === undefined) throw new PosterError('prover-unavailable', `there is no slot ${name}`);
+		if (!slots.some((slot) => slot.name === name))
+			throw new PosterError('prover-unavailable', `there is no slot ${name}`);
 		const supervisor = supervisors.of(name);
 		const spool = await this.#spool(work, signal);
 		const statement = await this.#statement(work, skipped);
@@ -111,7 +111,6 @@ export class Proving {
 		// Timings are not representative after an engine fallback. A worker may pause late, so a pause is not exact either.
 		const isTimed = (made: MadeProof): boolean => made.alarm === undefined && !made.wasPaused && isRepresentative(made);
 		const made = await supervisor.prove({
-			slot,
 			job: { statement, spool, mergePadding, leftMs, spareMs: Math.max(0, spareMs - (clock.now() - startedMs)) },
 			purpose: { kind: 'partition', attempts, usualMs, fitMs, isRequest: work.kind === 'request' },
 			signal,

@@ -26,7 +26,7 @@ import { TIMEOUTS } from './timeouts.ts';
 
 export interface SampleSchedulerPorts extends Needs<'clock' | 'log' | 'metrics' | 'core' | 'tasks' | 'enqueue'> {
 	readonly supervisors: Supervisors;
-	readonly workers: Pick<Workers, 'sample' | 'slots'>;
+	readonly workers: Pick<Workers, 'sample'>;
 	readonly proofTypes: readonly PoStProofType[];
 	readonly slotFilters: readonly SlotFilter[];
 	readonly proofTimes: ProofTimes;
@@ -220,7 +220,7 @@ export class SampleScheduler {
 		const mayTest =
 			takesSynthetic && health.state === 'healthy' && unverified === undefined && clock.now() >= earliestTestAtMs;
 		if (!mayTest || plannedMs === undefined || !wantsOffers() || this.#fitsDeadlines(target, plannedMs)) return false;
-		if (isFarFaster((health.proofMs ?? Infinity) * this.#jobsInFlight(target), plannedMs)) return true;
+		if (isFarFaster(health.proofMs ?? Infinity, plannedMs)) return true;
 		const hasFitted = this.#fitsDeadlines(target, proofTimes.fastestMs(supervisor.name, proofType));
 		const pauseMs = hasFitted ? TIMEOUTS.slowPauseMs : TIMEOUTS.latePauseSamples * plannedMs;
 		return clock.now() >= (passedMs ?? -Infinity) + pauseMs;
@@ -240,17 +240,6 @@ export class SampleScheduler {
 		return (this.#miners?.() ?? []).filter(
 			(miner) => accepts(actorId(miner.minerId)) && sectorSizeOf(miner.proofType) === sectorSizeOf(proofType),
 		);
-	}
-
-	/**
-	 * A sample runs alone, but the built-in prover can run a second real job in the GPU's spare slot. Assume the worst
-	 * case: two jobs in flight each take twice as long.
-	 */
-	#jobsInFlight(
-		{ supervisor, proofType }: Target,
-		isOwn = this.#ports.proofTimes.isOwn(supervisor.name, proofType),
-	): number {
-		return isOwn ? 1 + this.#ports.workers.slots.filter(({ spareOf }) => spareOf === supervisor.name).length : 1;
 	}
 
 	/**
@@ -373,22 +362,20 @@ export class SampleScheduler {
 		// After a failed attempt of another engine, the phases are those of the attempt that succeeded.
 		const hasFallenBack = made.alarm !== undefined;
 		const ms = hasFallenBack ? Object.values(made.phaseMs).reduce((sum, each) => sum + each, 0) : made.ms;
-		const inFlight = this.#jobsInFlight(target, made.engine === 'own');
-		await proofTimes.noteSpeed(slot, proofType, { ms: ms * inFlight, fill: 1, endMs: clock.now() });
+		await proofTimes.noteSpeed(slot, proofType, { ms, fill: 1, endMs: clock.now() });
 		// A reserve slot rarely makes a real proof, so its samples are its timings.
 		if (supervisor.traits.isReserve) return proofTimes.learn(slot, proofType, { ...made, ms });
 		// The hand-back plans with the median, so this brings the real proofs back.
-		const isFaster = reason === 'retiming' && !made.wasPaused && ms * inFlight < (supervisor.medianMs(proofType) ?? 0);
-		if (isFaster && !this.#hasNewEngine(target, made))
-			return proofTimes.learn(slot, proofType, { ...made, ms: ms * inFlight });
+		const isFaster = reason === 'retiming' && !made.wasPaused && ms < (supervisor.medianMs(proofType) ?? 0);
+		if (isFaster && !this.#hasNewEngine(target, made)) return proofTimes.learn(slot, proofType, { ...made, ms });
 		const isFirst = reason === 'first-timing';
 		if (!isFirst && !this.#hasNewEngine(target, made)) return;
 		this.#timedTypes.add(proofType);
 		const { partitionSectors: sectors } = proofShape(proofType);
 		log.info({ proofType, sectors, ms, slot }, 'measured a proof');
-		enqueue({ type: 'measured', proofType, sectors, ms: ms * inFlight, ...(!isFirst && { engineChanged: true }) });
+		enqueue({ type: 'measured', proofType, sectors, ms, ...(!isFirst && { engineChanged: true }) });
 		// Phase times include pauses, so they would be wrong.
-		if (!made.wasPaused) await proofTimes.learn(slot, proofType, { ...made, ms: ms * inFlight });
+		if (!made.wasPaused) await proofTimes.learn(slot, proofType, { ...made, ms });
 	}
 
 	#hasNewEngine({ supervisor, proofType }: Target, made: MadeProof): boolean {

@@ -5,7 +5,7 @@ import type { ActorId } from '../../../domain/ids.ts';
 import { circuitName } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import type { Config } from '../../base/config/config.ts';
-import { slotNames } from '../workers/builtin-provers.ts';
+import { slotName } from '../workers/builtin-provers.ts';
 import { externalSlotNames } from '../workers/external-provers.ts';
 
 type ProofTypes = readonly PoStProofType[];
@@ -30,15 +30,14 @@ interface SlotEntry {
 }
 
 /** Throws `prover-no-key` if a slot is configured for a type whose files are missing. */
-export function planSlots(config: Pick<Config, 'prover' | 'proofs'>, { own, verifiable }: ProvableTypes): SlotPlan {
-	const { prover } = config;
+export function planSlots({ prover }: Pick<Config, 'prover'>, { own, verifiable }: ProvableTypes): SlotPlan {
 	const filters: SlotFilter[] = [];
 	const add = (slots: readonly string[], entry: SlotEntry, installed: ProofTypes, readsOwnStorage: boolean): void => {
 		for (const type of entry.proofTypes ?? []) if (!installed.includes(type)) throw missingFiles(slots, type);
 		const proofTypes = entry.proofTypes ?? installed;
 		for (const slot of slots) filters.push({ slot, proofTypes, miners: entry.miners ?? null, readsOwnStorage });
 	};
-	for (const [index, entry] of (prover?.slots ?? []).entries()) add(slotNames(config, entry, index), entry, own, false);
+	for (const [index, entry] of (prover?.slots ?? []).entries()) add([slotName(entry, index)], entry, own, false);
 	for (const [index, entry] of (prover?.external ?? []).entries()) {
 		add(externalSlotNames(entry, index), entry, verifiable, entry.protocol === 'damocles');
 	}

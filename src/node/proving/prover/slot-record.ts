@@ -14,11 +14,6 @@ export interface SlotRecord {
 	health: SlotHealth;
 	/** When a proof last verified. */
 	passedMs?: number;
-	/**
-	 * When a proof last failed. One fault of a GPU ends the jobs of both its slots, so a job that had started by then does
-	 * not count as a second failure.
-	 */
-	failedMs?: number;
 	/** The samples that have failed since the last valid proof: the latest error, and the start of the first. */
 	failedSamples?: { readonly count: number; readonly error: PosterError; readonly sinceMs: number } | undefined;
 	/** When something changed, such as the parameter file. Only a valid proof that started after that clears it. */

@@ -7,9 +7,6 @@
  * A sample is a proof that only tests the slot, and a trial is a sample for an engine that has failed. A caller is
  * miner software that requests proofs. A slot is offered to lotus-miner while it works, and withdrawn when it does not.
  *
- * Two kinds of slot have similar names. A GPU's spare slot prepares a second job in the same worker, so it shares the
- * supervisor of its main slot. The reserve slot has its own, and proves only what the others cannot finish in time.
- *
  * The state is in two places (slot-record.ts). A `SlotRecord` for each proof type has the health, and decides when the
  * next test is due. The `Processor` says whether the hardware is too slow at present. All CPU slots of a machine share
  * one, because they slow down together.
@@ -62,8 +59,6 @@ export interface ProofOrder {
 	readonly job: ProofJob;
 	readonly purpose: Purpose;
 	readonly signal: AbortSignal;
-	/** Where to prove: in the main slot, or in the spare slot of the same GPU. @default the main slot */
-	readonly slot?: ProverSlot;
 	readonly onPhase?: (phase: ProofPhase) => void;
 	/** Learns the verifier's answer, however late it comes. */
 	readonly onVerified?: (proof: MadeProof, error: PosterError | undefined) => void | Promise<void>;
@@ -78,7 +73,6 @@ export interface MadeProof extends ProofOutput {
 }
 
 interface Run extends ProofOrder {
-	readonly slot: ProverSlot;
 	readonly proofType: PoStProofType;
 	readonly startedMs: number;
 	readonly watch: ProofWatch;
@@ -178,13 +172,13 @@ export class SlotSupervisor {
 	/** Rejects like a slot, or with `prover-hung`. The proof is verified in the background, also if nobody asks. */
 	async prove(order: ProofOrder): Promise<MadeProof> {
 		const { clock, engines, pausedMs } = this.#ports;
-		const { job, purpose, slot = this.slot } = order;
+		const { job, purpose } = order;
 		using timers = new DisposableStack();
-		const watch = timers.use(new ProofWatch(clock, slot.name, pausedMs));
+		const watch = timers.use(new ProofWatch(clock, this.name, pausedMs));
 		const timeout = new AbortController();
 		const signal = AbortSignal.any([order.signal, timeout.signal]);
 		const { proofType } = job.statement;
-		const run: Run = { ...order, slot, signal, watch, timeout, proofType, startedMs: clock.now() };
+		const run: Run = { ...order, signal, watch, timeout, proofType, startedMs: clock.now() };
 		if (purpose.kind === 'partition') {
 			this.#watchForHang(run, purpose);
 			this.#watchPace(run, purpose);
@@ -194,7 +188,7 @@ export class SlotSupervisor {
 			watch.onPhase(phase);
 			order.onPhase?.(phase);
 		};
-		const made = await engines.manage(slot).prove(job, onPhase, signal).catch(expected);
+		const made = await engines.manage(this.slot).prove(job, onPhase, signal).catch(expected);
 		if (!(made instanceof PosterError)) return this.#verifySoon(run, made);
 		// A slot reports every abort as a cancel, so the signal has the real reason.
 		const error = isPosterError(signal.reason, HUNG, 'prover-failed') ? signal.reason : made;
@@ -203,8 +197,9 @@ export class SlotSupervisor {
 		throw error;
 	}
 
-	#watchForHang({ slot, job, proofType, watch, timeout, startedMs }: Run, { attempts, usualMs }: ForPartition): void {
+	#watchForHang({ job, proofType, watch, timeout, startedMs }: Run, { attempts, usualMs }: ForPartition): void {
 		const { clock, log, proofTimes } = this.#ports;
+		const { slot } = this;
 		watch.watchForHang({
 			known: (engine) => proofTimes.bounds(slot.name, proofType, engine),
 			wholeMs: usualMs,
@@ -285,11 +280,11 @@ export class SlotSupervisor {
 	/** Infinity if nothing says how long this proof should take. */
 	#usualMs(run: Run): number {
 		if (run.job.isTrial === true || this.#yieldsToSealing(run)) return Infinity;
-		const timedMs = (slot: string): number => this.#ports.proofTimes.planningMs(slot, run.proofType) ?? 0;
+		const timedMs = this.#ports.proofTimes.planningMs(this.name, run.proofType) ?? 0;
 		const { proofMs = 0 } = this.#record(run.proofType).health;
 		// The plan relies on the timings, which a slow sample does not change. So a partition is compared with those.
 		const lastMs = run.purpose.kind === 'partition' ? 0 : proofMs;
-		return Math.max(lastMs, timedMs(this.name), timedMs(run.slot.name)) || proofMs || Infinity;
+		return Math.max(lastMs, timedMs) || proofMs || Infinity;
 	}
 
 	/**
@@ -318,10 +313,7 @@ export class SlotSupervisor {
 		// The job may have been at fault. A sample shows whether the slot refuses good input too.
 		if (error.code === 'prover-failed') record.staleSinceMs = clock.now();
 		if (purpose.kind !== 'partition') this.#backOffTests(record, error, startedMs);
-		// One fault of a GPU ends the jobs of its main and spare slots, and must count only once.
-		const isSameFault = blame === 'failed' && startedMs < (record.failedMs ?? -Infinity);
-		if (blame === undefined || isSameFault) return;
-		record.failedMs = clock.now();
+		if (blame === undefined) return;
 		const wasReportedSlow = run.exceededLimitMs !== undefined;
 		if (error.code === HUNG && wasReportedSlow) this.#retractSlowness();
 		const rehearsalRaisesAlarm = purpose.kind === 'sample' && purpose.isRehearsed;

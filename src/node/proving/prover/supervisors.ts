@@ -34,7 +34,7 @@ export interface SupervisorsPorts
 }
 
 export class Supervisors {
-	/** One for each WindowPoSt slot. A spare slot has none of its own, because it shares the worker of its main slot. */
+	/** One for each WindowPoSt slot. */
 	readonly window: readonly SlotSupervisor[];
 	readonly winning: SlotSupervisor | undefined;
 	readonly #ports: SupervisorsPorts;
@@ -61,13 +61,12 @@ export class Supervisors {
 				restore: (type) => restored(stored.get(keyOf(slot.name, type)), ports.proofTimes.planningMs(slot.name, type)),
 				changed: (type, health) => this.#reportHealth(slot.name, type, health),
 			});
-		this.window = slots.filter(({ spareOf }) => spareOf === undefined).map(supervise);
+		this.window = slots.map(supervise);
 		this.winning = winning && supervise(winning);
 	}
 
 	of(slot: string): SlotSupervisor {
-		const main = this.#ports.workers.slots.find(({ name }) => name === slot)?.spareOf ?? slot;
-		const supervisor = [...this.window, this.winning].find((one) => one?.name === main);
+		const supervisor = [...this.window, this.winning].find((one) => one?.name === slot);
 		assert(supervisor !== undefined, 'every slot has a supervisor');
 		return supervisor;
 	}
@@ -89,7 +88,7 @@ export class Supervisors {
 				}
 				// A slot that returns to service needs a new test.
 				if (!inService) this.#outOfService.set(name, why === undefined ? undefined : { slot: name, ...explain(why) });
-				else if (this.#outOfService.delete(name) && slot.spareOf === undefined) this.of(name).markStale();
+				else if (this.#outOfService.delete(name)) this.of(name).markStale();
 				const reason = this.#outOfService.get(name)?.reason;
 				const level = reason === undefined ? 'info' : 'warn';
 				log[level]({ slot: name, inService, reason }, `slot ${name} is ${inService ? 'in' : 'out of'} service`);

@@ -29,8 +29,8 @@ export async function startProvers(
 	const foreign = own.filter(isForeign);
 	const ours = own.filter((prover) => !isForeign(prover));
 	// A failure is logged, and repeated failures take the slot out of service.
-	for (const slot of [...foreign.map(({ first }) => first), ...external]) slot.gpus().catch(() => undefined);
-	const starts = ours.map(({ first, watch }) => watch?.start(needs.get(first.name)) ?? requireStart(first));
+	for (const slot of [...foreign.map(({ native }) => native), ...external]) slot.gpus().catch(() => undefined);
+	const starts = ours.map(({ native, watch }) => watch?.start(needs.get(native.name)) ?? requireStart(native));
 	if (winning !== undefined) starts.push(requireStart(winning));
 	await Promise.all(starts.map((start) => waitBriefly(start, clock)));
 }
@@ -48,10 +48,10 @@ export function probeProvers({ own, external }: StartedProvers): Map<string, () 
 	const probe = async (prover: OwnProver): Promise<void> => {
 		const error = await gpuFault(prover);
 		if (error !== undefined) throw error;
-		await prover.first.gpus();
+		await prover.native.gpus();
 	};
 	return new Map<string, () => Promise<unknown>>([
-		...own.map((prover) => [prover.first.name, () => probe(prover)] as const),
+		...own.map((prover) => [prover.native.name, () => probe(prover)] as const),
 		...external.map((slot) => [slot.name, () => slot.gpus()] as const),
 	]);
 }

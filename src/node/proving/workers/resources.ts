@@ -3,28 +3,27 @@
  *
  * It also chooses the memory mode. Memory grows with the number of constraints of a slot's largest circuit. In `low`
  * mode, each slot is budgeted for the built-in prover alone. In `streaming` mode, it is budgeted for rust-fil-proofs,
- * so that it can fall back on that. `resident` mode also keeps the parameters in memory.
+ * so that it can fall back on that. `pinned` and `resident` mode add the parameters to these two budgets, and keep them
+ * in memory.
  *
- * Two kinds of slot are optional, and are dropped if memory is short. A reserve slot proves on the CPU what the others
- * cannot finish. A GPU's spare slot prepares the next job while the card is busy. The engine `builtIn` is the built-in
- * prover, and `stock` is rust-fil-proofs.
+ * A reserve slot proves on the CPU what the others cannot finish. It is optional, and is dropped if memory is short.
  */
 
 import { readFile } from 'node:fs/promises';
 import { freemem, totalmem } from 'node:os';
 import type { SlotFilter } from '../../../core/api.ts';
-import { constraints, GPU_DRIVER_BYTES, gpuBytesNeeded, vectorBytes } from '../../../domain/circuit-size.ts';
+import { constraints, GPU_DRIVER_BYTES, gpuBytesNeeded } from '../../../domain/circuit-size.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { circuitName } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import { tooSmall } from '../../../io/native/gpu/gpu-texts.ts';
-import type { GpuNeed, MemoryMode, ProverSlot } from '../../../ports/prover.ts';
+import { type GpuNeed, hasRoomForStock, type MemoryMode, type ProverSlot } from '../../../ports/prover.ts';
 import { bytesText } from '../../../text/format.ts';
 import type { Config, ProverSlotConfig } from '../../base/config/config.ts';
 import { coreList } from '../../base/config/values/cpu-list.ts';
 import { unlessMissing } from '../../base/home/files.ts';
-import { hasSpareSlot, slotName } from './builtin-provers.ts';
+import { slotName } from './builtin-provers.ts';
 
 export interface Machine {
 	/** The open file limit, if known. */
@@ -54,7 +53,7 @@ export interface Workload {
 const STOCK_BYTES_PER_CONSTRAINT = 800;
 /**
  * The own engine peaks during its FFTs, at 11 GB for a 32 GiB partition. It holds two vectors, and the two chunks of
- * points that it reads meanwhile.
+ * points that it reads meanwhile. A GPU slot needs the same, because any proof may find too little room on its card.
  */
 const STREAMING_BYTES_PER_CONSTRAINT = 88;
 /** Vanilla proofs and the verifying key. The MSMs hold one vector fewer than the FFTs, which leaves room for their buckets. */
@@ -63,7 +62,7 @@ const STREAMING_BASE_BYTES = 1e9;
 const GPU_HOST_BYTES = 1e9;
 /** The points that the own engine reads: 52 GB for a 32 GiB partition. */
 const POINT_BYTES_PER_CONSTRAINT = 420;
-/** Optional slots and resident parameters leave the rest of the memory to the node, the system and the page cache. */
+/** A reserve slot and resident parameters leave the rest of the memory to the node, the system and the page cache. */
 const OPTIONAL_SHARE = 0.9;
 const CORES = '/sys/devices/system/cpu/online';
 /** The cgroup's cpuset, if there is one. */
@@ -131,25 +130,13 @@ export function checkGpuMemory(slots: readonly Pick<ProverSlot, 'name' | 'gpu'>[
 	}
 }
 
-/** Drops the GPUs' spare slots unless there is memory for all of them. */
-export function slotsInMemory(
-	slots: readonly ProverSlot[],
-	workload: Workload,
-	machine: Machine,
-): readonly ProverSlot[] {
-	return slots.filter(({ spareOf }) => spareOf === undefined || hasRoomForSpareSlots(workload, machine));
-}
-
-/**
- * Whether a reserve CPU slot for all proof types fits beside the configured slots. It takes precedence over spare slots,
- * which only save time.
- */
+/** Whether a reserve CPU slot for all proof types fits beside the configured slots. */
 export function reserveFits(workload: Workload, machine: Machine): boolean {
 	const reserve = slotBytes(workload.config, 'cpu', workload.proofTypes, 'low');
 	return neededBytes(workload, 'low') + reserve <= OPTIONAL_SHARE * physicalBytes(workload, machine);
 }
 
-/** The memory without which the slots cannot prove at once. Spare and reserve slots are left out. */
+/** The memory without which the slots cannot prove at once. Reserve slots are left out. */
 export function leastBytes(workload: Workload): number {
 	const reserves = builtInSlots(workload).filter(({ slot }) => slot.reserve);
 	const reserveBytes = sum(reserves.map(({ types }) => slotBytes(workload.config, 'cpu', types, 'low')));
@@ -162,30 +149,18 @@ export function largestOwnType(workload: Workload): PoStProofType | undefined {
 }
 
 /**
- * With the built-in prover, all slots must fit within `OPTIONAL_SHARE`. The larger budget of the chosen mode may use
- * all the memory, because a spare slot is out of service while rust-fil-proofs proves.
+ * The fallback to rust-fil-proofs ranks above pinned parameters. A machine with room for that fallback also keeps the
+ * parameters in its page cache, as long as no other program needs the memory.
  */
-function hasRoomForSpareSlots(workload: Workload, machine: Machine): boolean {
-	const physical = physicalBytes(workload, machine);
-	const needed = (mode: MemoryMode): number => neededBytes(workload, mode) + spareSlotBytes(workload);
-	return needed('low') <= OPTIONAL_SHARE * physical && needed(chooseMemoryMode(workload, machine)) <= physical;
-}
-
-/** A spare slot's job waits for the GPU with two vectors in memory: the A and B values of every constraint. */
-function spareSlotBytes(workload: Workload): number {
-	const spares = builtInSlots(workload).filter(({ slot }) => hasSpareSlot(workload.config, slot));
-	return sum(spares.map(({ types }) => 2 * vectorBytes(largest(types))));
-}
-
 export function chooseMemoryMode(workload: Workload, machine: Machine): MemoryMode {
 	const available = availableBytes(workload, machine);
 	const physical = physicalBytes(workload, machine);
 	// Resident parameters may be locked in memory, so they must fit beside Lotus or a sealing process.
 	const free = Math.min(physical, machine.freeBytes ?? physical);
 	if (workload.config.prover?.memoryMode !== 'low') {
-		// A GPU's spare slot gains more than resident parameters do.
-		if (neededBytes(workload, 'resident') + spareSlotBytes(workload) <= OPTIONAL_SHARE * free) return 'resident';
+		if (neededBytes(workload, 'resident') <= OPTIONAL_SHARE * free) return 'resident';
 		if (neededBytes(workload, 'streaming') <= physical) return 'streaming';
+		if (mayPin(workload) && neededBytes(workload, 'pinned') <= OPTIONAL_SHARE * free) return 'pinned';
 	}
 	const needed = neededBytes(workload, 'low');
 	if (needed <= available) return workload.config.proofs.engine === 'stock' ? 'streaming' : 'low';
@@ -203,18 +178,36 @@ export function chooseMemoryMode(workload: Workload, machine: Machine): MemoryMo
 	);
 }
 
-/** Peak memory when all slots and WinningPoSt prove at once, without spare slots. */
+/**
+ * Only a card proves faster than a disk delivers the parameters. A sealer on the same machine may need their memory
+ * later, even if it is free now.
+ */
+function mayPin(workload: Workload): boolean {
+	const gpus = builtInSlots(workload).filter(({ slot, types }) => slot.kind === 'gpu' && types.length > 0);
+	const isBesideSealer = gpus.some(({ slot }) => slot.lockDir !== undefined);
+	return gpus.length > 0 && !isBesideSealer && workload.config.proofs.engine !== 'stock';
+}
+
+/** The mode of one built-in slot on a machine that has chosen `mode`. */
+export function modeOfSlot({ proofs }: Config, { kind, reserve }: ProverSlotConfig, mode: MemoryMode): MemoryMode {
+	// The low mode would override the configured engine.
+	if (proofs.engine === 'stock') return mode;
+	return reserve || (mode === 'pinned' && kind === 'cpu') ? 'low' : mode;
+}
+
+/** Peak memory when all slots and WinningPoSt prove at once. */
 function neededBytes(workload: Workload, mode: MemoryMode): number {
-	const { engine } = workload.config.proofs;
-	const builtIn = builtInSlots(workload);
-	const slots = sum(
-		builtIn.map(({ slot, types }) => slotBytes(workload.config, slot.kind, types, slot.reserve ? 'low' : mode)),
-	);
-	const winning = builtInWinning(workload);
-	if (engine === 'stock' || mode !== 'resident') return slots + stockBytes(winning);
+	const { config } = workload;
+	const slots = builtInSlots(workload).map(({ slot, types }) => ({
+		slot,
+		types,
+		mode: modeOfSlot(config, slot, mode),
+	}));
+	const own = sum(slots.map(({ slot, types, mode }) => slotBytes(config, slot.kind, types, mode)));
 	// Resident parameters are pages of the file, which all slots share.
-	const residentTypes = new Set(builtIn.flatMap(({ slot, types }) => (slot.reserve ? [] : types)));
-	return slots + sum([...residentTypes].map(pointBytes)) + stockBytes(winning);
+	const keepers = slots.filter(({ mode }) => mode === 'resident' || mode === 'pinned');
+	const keptTypes = new Set(config.proofs.engine === 'stock' ? [] : keepers.flatMap(({ types }) => types));
+	return own + sum([...keptTypes].map(pointBytes)) + stockBytes(builtInWinning(workload));
 }
 
 /** The memory that a slot shares with no other. */
@@ -225,7 +218,7 @@ function slotBytes(
 	mode: MemoryMode,
 ): number {
 	const stock = stockBytes(types);
-	if (engine === 'stock' || mode !== 'low') return stock;
+	if (engine === 'stock' || hasRoomForStock(mode)) return stock;
 	const base = STREAMING_BASE_BYTES + (kind === 'gpu' ? GPU_HOST_BYTES : 0);
 	return Math.min(stock, base + constraints(largest(types)) * STREAMING_BYTES_PER_CONSTRAINT);
 }

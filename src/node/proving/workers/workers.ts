@@ -24,6 +24,7 @@ import { openSource } from '../storage/open-source.ts';
 import { keyArguments, type NativeCommands, ownProvers, proverArguments } from './builtin-provers.ts';
 import { environmentOf, externalSlots, type OpenChild, type SectorFiles, winningProtocol } from './external-provers.ts';
 import { probeProvers, requireProvers, startProvers } from './require-provers.ts';
+import { modeOfSlot } from './resources.ts';
 import { usableMemory } from './shortages.ts';
 
 export interface Workers {
@@ -77,7 +78,7 @@ export function startWorkers(components: NativeComponents, options: WorkersOptio
 	// `openSource` updates this array in place when the storage paths change, so external provers see the new ones too.
 	const paths = [...(storage?.paths ?? [])];
 	const external = entries.map((entry, index) => externalSlots(entry, index, paths, open, clock));
-	const ownSlots = own.flatMap((worker) => worker.slots);
+	const ownSlots = own.map(({ slot }) => slot);
 	const slots = byWeight(ownSlots, external, entries);
 
 	const softwareSupplies = attachedPrograms(config).some(({ suppliesVanilla }) => suppliesVanilla === 'on-demand');
@@ -90,7 +91,7 @@ export function startWorkers(components: NativeComponents, options: WorkersOptio
 	const winningSlot = winning && provesBlocks(config) ? openWinning(options, winning, files, open, clock) : undefined;
 	const builtInWinning = winning?.worker === undefined ? winningSlot : undefined;
 	const builtIn = new Map<ProverSlot, BuiltInWorker>(
-		own.flatMap(({ config, slots, first }) => (config.worker === undefined ? slots.map((slot) => [slot, first]) : [])),
+		own.filter(({ config }) => config.worker === undefined).map(({ slot, native }) => [slot, native]),
 	);
 	if (builtInWinning !== undefined) builtIn.set(builtInWinning, builtInWinning);
 	const provers = { own, external: external.flat(), winning: builtInWinning };
@@ -109,12 +110,11 @@ export function startWorkers(components: NativeComponents, options: WorkersOptio
 		probes: probeProvers(provers),
 		usableMemory,
 		setMemoryMode: (mode) => {
-			for (const { config: slot, first, natives } of own) {
+			for (const { config: slot, native } of own) {
 				if (slot.worker !== undefined) continue;
-				// The low mode would override the configured engine.
-				const memory = slot.reserve && config.proofs.engine !== 'stock' ? 'low' : mode;
-				for (const native of natives) native.memory = memory;
-				components.log.info({ slot: first.name, memory }, 'chose the memory mode of a prover slot');
+				const memory = modeOfSlot(config, slot, mode);
+				native.memory = memory;
+				components.log.info({ slot: native.name, memory }, 'chose the memory mode of a prover slot');
 			}
 		},
 		close: async () => {
@@ -162,19 +162,15 @@ function pinnedToCpus(commandLine: Command, cpus: string | undefined): Command {
 	return cpus === undefined ? commandLine : ['taskset', '-c', cpus, ...commandLine];
 }
 
-/**
- * Orders slots as the core should fill them. Built-in slots have weight 1 and win ties. Spare slots lose ties, so that
- * every device gets a job before any gets a second.
- */
+/** Orders slots as the core should fill them. Built-in slots have weight 1 and win ties. */
 function byWeight(
 	own: readonly ProverSlot[],
 	external: readonly (readonly ProverSlot[])[],
 	entries: readonly ExternalProverConfig[],
 ): readonly ProverSlot[] {
 	const weighed = [
-		...own.filter(({ spareOf }) => spareOf === undefined).map((slot) => ({ slot, weight: 1 })),
+		...own.map((slot) => ({ slot, weight: 1 })),
 		...external.flatMap((slots, index) => slots.map((slot) => ({ slot, weight: entries[index]?.weight ?? 1 }))),
-		...own.filter(({ spareOf }) => spareOf !== undefined).map((slot) => ({ slot, weight: 1 })),
 	];
 	return weighed.sort((a, b) => b.weight - a.weight).map(({ slot }) => slot);
 }

@@ -12,8 +12,7 @@ function check(cuda) {
 	const start = async () => {
 		worker.gpu = await setImmediate({ cuda });
 	};
-	const slots = [{ name: 'gpu-0' }, { name: 'gpu-0-ahead', spareOf: 'gpu-0' }];
-	const builtIn = new Map(slots.map((slot) => [slot, worker]));
+	const builtIn = new Map([[{ name: 'gpu-0' }, worker]]);
 	return Array.fromAsync(checkGpuDrivers({ builtIn, probes: new Map([['gpu-0', start]]) }, true));
 }
 

@@ -11,7 +11,7 @@ test('each set of kernels proves one full partition, no other slot proves, and a
 		[{ alarm: 'a wrong sum' }, 'a wrong sum'],
 	]) {
 		const proofs = [];
-		const slots = ['gpu-0', 'gpu-0-ahead', 'cpu-1', 'reserve-2'].map((name) => ({
+		const slots = ['gpu-0', 'cpu-1', 'reserve-2'].map((name) => ({
 			name,
 			gpu: { kernels: ['bellperson', 'sppark'] },
 			async prove(job, ...rest) {

@@ -51,23 +51,6 @@ test('the core gets every change of the slots’ service state, with reasons', a
 	]);
 });
 
-test('an unusable spare slot is withdrawn without an alarm', async () => {
-	const slots = ['a', 'b'].map((name) => new FakeProverSlot(name));
-	const events = await watched(slots);
-	const [, spare] = slots;
-	spare?.setInService(false);
-	spare?.setInService(false, new Error('gone'));
-	spare?.setInService(false);
-	spare?.setInService(true);
-	const out = (reasons: readonly string[]): Event => ({
-		type: 'slots',
-		slots: ['a'],
-		out: reasons.map((reason) => ({ slot: 'b', reason })),
-	});
-	const back: Event = { type: 'slots', slots: ['a', 'b'], out: [] };
-	assert.deepEqual(events, [out([]), out(['gone']), out([]), out([]), back]);
-});
-
 /** One slot with a gathered job, and the events sent to the core. */
 async function oneSlot(t: TestContext, clock: Clock, { spool: otherSpool, ...options } = {}) {
 	const events: Event[] = [];

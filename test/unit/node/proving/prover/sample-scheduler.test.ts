@@ -40,10 +40,10 @@ test('every untimed type is measured once, as a full partition, and its spool is
 	);
 });
 
-test('a real job in a spare slot cancels the first timing, which moves to another worker', async () => {
-	const node = await supervised([...slotsOf('a', 'b'), new FakeProverSlot('spare', 'a')]);
+test('a real job cancels the first timing, which moves to another worker', async () => {
+	const node = await supervised(slotsOf('a', 'b'));
 	const { round } = await heldRound(node);
-	await realJob(node, 'spare');
+	await realJob(node, 'a');
 	await round;
 	assert.deepEqual([stateOf(node), stateOf(node, 'b'), measured(node).length], ['untested', 'healthy', 1]);
 });
@@ -59,14 +59,14 @@ test('a sample never shares a process with a real proof', async () => {
 	assert.equal(measured(node).length, 1);
 });
 
-test('the first estimate excludes pauses, and allows for two jobs in flight on a GPU', async () => {
+test('the first estimate excludes pauses', async () => {
 	for (const [engine, pauseMs, expected] of [
-		['own', 0, [1400, 1400]],
+		['own', 0, [700, 700]],
 		['stock', 0, [700, 700]],
 		['stock', 200, [500, undefined]],
 	]) {
 		let pausedMs = 0;
-		const node = await supervised([...slotsOf('a'), new FakeProverSlot('spare', 'a')], { pausedMs: () => pausedMs });
+		const node = await supervised(slotsOf('a'), { pausedMs: () => pausedMs });
 		node.slots[0].engine = engine;
 		const { round } = await heldRound(node);
 		node.clock.advance(700);

@@ -35,15 +35,6 @@ test('configured sizes and miners apply to every slot of a prover', () => {
 	assert.equal(takesSamples(slotFilters, 'external-0-p-0', 13), false, 'it reads real sectors');
 });
 
-test('the spare slot of a GPU takes what its slot takes', () => {
-	const gpu = 'slots = [{ kind = "gpu", proof_types = ["window-2KiB"] }, {}]';
-	const takes = { proofTypes: [10], miners: null, readsOwnStorage: false };
-	assert.deepEqual(plan(gpu, [10, 13], [10, 13]).slotFilters, [
-		{ slot: 'gpu-0', ...takes },
-		{ slot: 'gpu-0-ahead', ...takes },
-	]);
-});
-
 test('a proof type without a verifying key is refused', () => {
 	const text = 'slots = 0\nexternal = [{ bin = "/p", proof_types = ["window-64GiB"] }]';
 	assert.throws(() => plan(text, [], [13]), { code: 'prover-no-key' });

@@ -16,7 +16,7 @@ async function prover({ store = new MemoryStore(), timedMs } = {}) {
 	const core = {
 		nameOf: () => 'p',
 		shortEpochMs: () => 30_000,
-		slots: () => ['gpu', 'spare'].map(slotOf),
+		slots: () => [slotOf('gpu')],
 		reserveSlots: () => [slotOf('cpu')],
 		members: () => [{ id: 'p', slots: 9, isUp: true, isReachable: true }],
 		longEpochMs: () => 30_000,
@@ -26,7 +26,7 @@ async function prover({ store = new MemoryStore(), timedMs } = {}) {
 		publish: ({ schema }, subject, value) => published.set(subject, schema.encode(value)),
 		list: () => [...published].map(([subject, value]) => ({ author: 'p', subject, value })),
 	};
-	const workers = [{ name: 'gpu' }, { name: 'spare', spareOf: 'gpu' }, { name: 'cpu' }];
+	const workers = [{ name: 'gpu' }, { name: 'cpu' }];
 	const { supervisors, verifier, proofTimes, alarms } = await supervised(workers, { clock, core, store });
 	if (timedMs) await proofTimes.learn('gpu', 13, { ms: timedMs, phaseMs: {}, device: 'GPU' });
 	const slots = new RequestSlots(core, values, supervisors);
@@ -44,7 +44,8 @@ async function prover({ store = new MemoryStore(), timedMs } = {}) {
 		verifier.verifyPost = async () => (ok === null ? Promise.reject(failure('verifier-unavailable')) : { ok });
 		const signal = abort ? AbortSignal.abort(failure(abort)) : new AbortController().signal;
 		const purpose = { kind: 'partition', attempts: 0, usualMs: null, fitMs: 35 * MINUTE_MS, ...use };
-		const order = { slot: { name, prove: run }, job: { statement: { proofType: 13 }, ...job }, purpose, signal };
+		supervisors.of(name).slot.prove = run;
+		const order = { job: { statement: { proofType: 13 }, ...job }, purpose, signal };
 		await supervisors.of(name).prove(order).catch(expected);
 		clock.advance(1);
 		await settle();
@@ -58,7 +59,6 @@ test("only a slot's own fault withdraws it, also after a restart, and callers wi
 	assert.equal(state(), 'untested');
 	for (const [expected, proof] of [
 		['withdrawn', { ok: false }],
-		['withdrawn', { name: 'spare', ok: false }],
 		['withdrawn', { minutes: 36 }],
 		['withdrawn', { error: failure('prover-failed', { code: 'bad-params' }) }],
 		['offered', { error: failure('prover-crashed') }],
@@ -75,7 +75,7 @@ test("only a slot's own fault withdraws it, also after a restart, and callers wi
 	]) {
 		const states = [await prove(), await prove(proof), (await prover({ store })).state()];
 		assert.deepEqual(states, ['offered', expected, expected], JSON.stringify(proof));
-		assert.equal(slots.count('window', [13]), 2);
+		assert.equal(slots.count('window', [13]), 1);
 	}
 });
 
@@ -112,13 +112,7 @@ test('the best case gets the median time of each slot, and of a reserve slot tha
 		slots
 			.windowSlotsOf({ id: 'p', slots: allowed, roles: ['prover'], miners: [] })
 			.map(({ proofMs }) => proofMs({ miner: 1000, proofType: 13 }) / MINUTE_MS);
-	assert.deepEqual(
-		[minutes(2), minutes(1)],
-		[
-			[3, 3, 20],
-			[3, 20],
-		],
-	);
+	assert.deepEqual([minutes(2), minutes(1), minutes(0)], [[3, 20], [3, 20], []]);
 });
 
 test('saved timings count without a sample', async () => {
@@ -129,7 +123,7 @@ test('saved timings count without a sample', async () => {
 test('a reserve slot counts only in place of the other slots, and only if it is fast enough', async () => {
 	const { prove, core, state, slots } = await prover();
 	await prove({ ok: false });
-	assert.deepEqual([await prove({ name: 'cpu', minutes: 20 }), slots.count('window', [13])], ['offered', 2]);
+	assert.deepEqual([await prove({ name: 'cpu', minutes: 20 }), slots.count('window', [13])], ['offered', 1]);
 	core.slots = () => [];
 	assert.deepEqual([state(), slots.count('window', [13])], ['offered', 1]);
 	assert.deepEqual([await prove({ name: 'cpu', minutes: 40 }), slots.count('window', [13])], ['absent', 0]);

@@ -1,4 +1,4 @@
-/** How GPU workers are started, and how two jobs share one process. */
+/** How GPU workers are started, cancelled and paused. */
 import assert from 'node:assert/strict';
 import { readFile, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
@@ -63,24 +63,10 @@ test('a GPU worker gets only its device, the engine setting and an empty directo
 	}
 });
 
-test('spare slots come last and do not exist with the stock engine', (t) => {
-	const names = (text: string): unknown =>
-		workers(t, text, [join(FAKES, 'gpu-worker.ts')]).slots.map(({ name, spareOf }) => [name, spareOf]);
-	const slots = '[prover]\nslots = [{ kind = "gpu", device = 0 }, { kind = "gpu", device = 1 }]\n';
-	const own = [
-		['gpu-0-device-0', undefined],
-		['gpu-1-device-1', undefined],
-	];
-	assert.deepEqual(names(slots), [...own, ...own.map(([name]) => [`${name}-ahead`, name])]);
-	assert.deepEqual(names(`${slots}[proofs]\nengine = "stock"\n`), own);
-	assert.deepEqual(names('[prover]\nslots = [{ kind = "gpu", worker = ["/w"] }]\n'), [['gpu-0', undefined]]);
-});
-
-/** Two slots of one device, and the processes that were there. */
-function device(t: TestContext): readonly [ProverSlot, ProverSlot] {
-	const [first, spare] = workers(t, '[prover]\nslots = [{ kind = "gpu" }]\n', [join(FAKES, 'gpu-worker.ts')]).slots;
-	assert.ok(first !== undefined && spare !== undefined);
-	return [first, spare];
+function gpuSlot(t: TestContext): ProverSlot {
+	const [slot, ...others] = workers(t, '[prover]\nslots = [{ kind = "gpu" }]\n', [join(FAKES, 'gpu-worker.ts')]).slots;
+	assert.deepEqual(others, [], 'a card has one slot');
+	return slot;
 }
 
 /** Resolves with the proof and the phases that began, or with the code of what failed. */
@@ -92,52 +78,26 @@ async function outcome(slot: ProverSlot, job: ProofJob, phases: string[] = [], s
 	);
 }
 
-test('the next job is prepared while one is on the device, and goes there when that one is cancelled', async (t) => {
-	const [first, spare] = device(t);
-	const inService: boolean[] = [];
-	spare.watch((is) => inService.push(is));
-	await outcome(first, jobOf('quick'));
-	assert.deepEqual(inService, [false, true], 'our prover made a proof');
+test('the next job gets the device as soon as a running one is cancelled', async (t) => {
+	const slot = gpuSlot(t);
 	const stop = new AbortController();
-	const [held, next]: [string[], string[]] = [[], []];
-	const cancelled = outcome(first, jobOf('held'), held, stop.signal);
+	const held: string[] = [];
+	const cancelled = outcome(slot, jobOf('held'), held, stop.signal);
 	await until('it is on the device', () => held.includes('prove'));
-	const proven = outcome(spare, jobOf('quick'), next);
-	await until('the next one is prepared', () => next.includes('synthesis'));
-	assert.ok(!next.includes('prove'), 'the device is busy');
 	stop.abort();
 	assert.equal(await cancelled, 'prover-cancelled');
-	assert.deepEqual(await proven, ['own', 'a GPU']);
-	assert.deepEqual(next, ['synthesis', 'synthesis', 'prove'], 'the process of the cancelled one has ended');
+	assert.deepEqual(await outcome(slot, jobOf('quick')), ['own', 'a GPU']);
 });
 
-test('a job that is cancelled while it waits for the device costs the other one nothing', async (t) => {
-	const [first, spare] = device(t);
-	const stopFirst = new AbortController();
-	const stopNext = new AbortController();
-	const [held, next]: [string[], string[]] = [[], []];
-	const stays = outcome(first, jobOf('held'), held, stopFirst.signal);
-	await until('it is on the device', () => held.includes('prove'));
-	const waits = outcome(spare, jobOf('quick'), next, stopNext.signal);
-	await until('the next one is prepared', () => next.includes('synthesis'));
-	stopNext.abort();
-	assert.equal(await waits, 'prover-cancelled');
-	stopFirst.abort();
-	assert.equal(await stays, 'prover-cancelled');
-	assert.deepEqual(held, ['synthesis', 'prove'], 'in the same process');
-});
-
-test('pausing either slot pauses the GPU', async (t) => {
-	const [first, spare] = device(t);
-	await outcome(first, jobOf('quick'));
-	const resumeFirst = first.pause?.();
-	const resumeSpare = spare.pause?.();
+test('pausing the slot pauses the GPU', async (t) => {
+	const slot = gpuSlot(t);
+	await outcome(slot, jobOf('quick'));
+	const resume = slot.pause();
 	const phases: string[] = [];
-	const proven = outcome(first, jobOf('quick'), phases);
-	resumeFirst?.();
-	await until('it is prepared', () => phases.includes('synthesis'));
+	const proven = outcome(slot, jobOf('quick'), phases);
+	await until('it is prepared', () => phases.includes('circuit'));
 	assert.ok(!phases.includes('prove'));
-	resumeSpare?.();
+	resume();
 	assert.deepEqual(await proven, ['own', 'a GPU']);
 });
 
@@ -145,20 +105,10 @@ for (const [fate, code] of [
 	['dies', 'prover-crashed'],
 	['leaves', 'prover-failed'],
 ] as const) {
-	test(`a job that ${fate} fails alone, and the other job is proven`, async (t) => {
-		const [first, spare] = device(t);
-		const stop = new AbortController();
-		const phases: string[] = [];
-		const front = outcome(spare, jobOf('held'), phases, stop.signal);
-		await until('it is on the device', () => phases.includes('prove'));
-		const [bad, held]: [string[], string[]] = [[], []];
-		const told = outcome(first, jobOf(fate), bad);
-		await until('it is prepared', () => bad.includes('synthesis'));
-		stop.abort();
-		assert.equal(await front, 'prover-cancelled');
-		const beside = outcome(spare, jobOf('quick'), held);
-		assert.equal(await told, code);
-		assert.deepEqual(await beside, ['own', 'a GPU']);
+	test(`a job that ${fate} fails, and the next job is proven`, async (t) => {
+		const slot = gpuSlot(t);
+		assert.equal(await outcome(slot, jobOf(fate)), code);
+		assert.deepEqual(await outcome(slot, jobOf('quick')), ['own', 'a GPU']);
 	});
 }
 

@@ -3,16 +3,17 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
 import { test } from 'node:test';
+import { memoryFields } from '../../../../../src/io/native/proving/prove-frames.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { coresOf } from '../../../../../src/node/base/config/values/cpu-list.ts';
+import { enginesOf } from '../../../../../src/node/proving/prover/engine-choice.ts';
 import {
 	checkCores,
 	checkResources,
+	modeOfSlot,
 	reserveFits,
-	slotsInMemory,
 	thisMachine,
 } from '../../../../../src/node/proving/workers/resources.ts';
-import { FakeProverSlot } from '../../../../support/fakes/fake-prover.ts';
 
 const GB = 1e9;
 const plenty = { openFiles: 65_536, memoryBytes: 512 * GB };
@@ -58,15 +59,15 @@ test('one GPU proves 32 and 64 GiB sectors in 24 GB, and has the stock engine as
 });
 
 test('resident parameters count once, however many slots use them', () => {
-	// Three slots of 100.2 GB, a spare slot of 8.6 GB, and 52.6 GB of points, in nine tenths of the memory.
+	// Three slots of 100.2 GB and 52.6 GB of points, in nine tenths of the memory.
 	const three = wanted(`slots = [${GPU}, {}, {}]`, [13]);
-	assert.equal(checkResources(three, withGb(403)), 'resident');
-	assert.equal(checkResources(three, withGb(401)), 'streaming');
+	assert.equal(checkResources(three, withGb(393)), 'resident');
+	assert.equal(checkResources(three, withGb(392)), 'streaming');
 });
 
 test('a reserve slot counts in the low mode, so that the GPU keeps its fallback', () => {
 	assert.equal(checkResources(wanted(`slots = [${GPU}, { reserve = true }]`, [13]), withGb(128)), 'streaming');
-	assert.equal(checkResources(wanted(`slots = [${GPU}, {}]`, [13]), withGb(128)), 'low');
+	assert.equal(checkResources(wanted(`slots = [${GPU}, {}]`, [13]), withGb(128)), 'pinned');
 });
 
 test('a reserve slot fits beside one GPU in 32 GB, unless memory_bytes or the stock engine forbid it', () => {
@@ -87,31 +88,32 @@ test('small-sector slots and external provers need no memory for large sectors',
 	checkResources(wanted('slots = [{ worker = ["/w"] }]', [13]), { ...plenty, memoryBytes: GB });
 });
 
-/** Whether the spare slot of a GPU stays. */
-const hasRoom = (...[want, machine]: Parameters<typeof checkResources>): boolean => {
-	const slots = [new FakeProverSlot('gpu-0'), new FakeProverSlot('gpu-0-ahead', 'gpu-0')];
-	return slotsInMemory(slots, want, machine).length === 2;
-};
+/** What Linux leaves of 96 GiB. */
+const OF_96_GIB = { ...withGb(101), freeBytes: 98 * GB };
 
-test('GPUs get spare slots only if all of them fit into memory', () => {
-	const gpus = wanted('slots = [{ kind = "gpu" }, { kind = "cpu" }, { kind = "gpu" }]', [10, 13]);
-	// Three proofs of 38.1 GB together, and two witnesses of 8.6 GB each, in nine tenths of the memory.
-	assert.equal(hasRoom(gpus, withGb(61)), false);
-	assert.equal(hasRoom(gpus, withGb(62)), true);
-	checkResources(gpus, withGb(39));
-	const filters = ['gpu-0', 'gpu-2'].map((slot) => ({ slot, proofTypes: [10], miners: null, readsOwnStorage: false }));
-	assert.equal(hasRoom({ ...gpus, slotFilters: filters }, withGb(14)), true);
-	assert.equal(hasRoom(wanted(`slots = [${GPU}]`, [13]), withGb(32)), true);
-	assert.equal(hasRoom(wanted(`slots = [${GPU}]\nmemory_bytes = 20000000000`, [13]), plenty), false);
-});
-
-test('one GPU has its spare slot beside a reserve slot in every machine from 64 GiB', () => {
+test('a card beside its reserve slot keeps the parameters in 96 GiB, and has no rust-fil-proofs there', () => {
 	for (const type of [13, 14]) {
 		const gpu = { ...wanted(`slots = [${GPU}, { reserve = true }]`, [type]), winning: [type - 10] };
-		// The last has room for the stock engine, but not for a witness beside it.
-		const spares = [33, 67, 134, 270, 118].map((gb) => hasRoom(gpu, withGb(gb)));
-		assert.deepEqual(spares, [false, true, true, true, false]);
+		const mode = checkResources(gpu, OF_96_GIB);
+		const [card, reserve] = gpu.config.prover.slots.map((slot) => modeOfSlot(gpu.config, slot, mode));
+		assert.deepEqual([card, reserve].map(memoryFields), [{ memory: 'resident', fallback: false }, { memory: 'low' }]);
+		const worker = { memory: card, gpu: { memoryBytes: 24 * GB, kernels: ['sppark', 'bellperson'] } };
+		assert.deepEqual(enginesOf(worker, type), ['sppark', 'bellperson']);
 	}
+});
+
+test('parameters are pinned only for a card, in free memory that no sealer and no fallback needs', () => {
+	const mode = (prover, machine) => checkResources(wanted(prover, [13]), machine);
+	// A slot of 13.0 GB and 52.6 GB of points, in nine tenths of the free memory.
+	assert.equal(mode(`slots = [${GPU}]`, { ...withGb(96), freeBytes: 73 * GB }), 'pinned');
+	assert.equal(mode(`slots = [${GPU}]`, { ...withGb(96), freeBytes: 72 * GB }), 'low');
+	const fitsFallback = withGb(135);
+	assert.equal(mode(`slots = [${GPU}]`, fitsFallback), 'streaming');
+	assert.equal(mode(`slots = [${GPU}, ${GPU}]`, fitsFallback), 'pinned');
+	const small = withGb(96);
+	assert.equal(mode('slots = 1', small), 'low');
+	assert.equal(mode('slots = [{ kind = "gpu", lock_dir = "/tmp" }]', small), 'low');
+	assert.equal(mode(`slots = [${GPU}]\nmemory_mode = "low"`, small), 'low');
 });
 
 test('a slot’s filter still applies after a slot with a custom worker', () => {
