@@ -12,6 +12,7 @@ import { delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { parseJson } from '../../../codec/json-read.ts';
 import { hasCode, isPosterError, PosterError } from '../../../domain/errors.ts';
+import { buildEnvironment } from '../environment.ts';
 import { keepingNohup } from '../nohup.ts';
 import { BuildEstimate, type BuildProgress, type CargoMessage } from './build-progress.ts';
 import { hostCompiler, isNvccRecent, NVCC_FLAGS, nvccFlags } from './cuda-flags.ts';
@@ -173,7 +174,7 @@ async function cargoBuild(target: string, flags: string | undefined, options: Na
 	signal?.throwIfAborted();
 	const cargo = spawn(...keepingNohup('cargo', args), {
 		cwd: sources,
-		env: { ...process.env, ...compiler, CARGO_TARGET_DIR: target, [NVCC_FLAGS]: flags },
+		env: { ...buildEnvironment(process.env), ...compiler, CARGO_TARGET_DIR: target, [NVCC_FLAGS]: flags },
 		stdio: ['ignore', 'pipe', 'pipe'],
 		// A process group lets the signal kill the compilers too. Without a signal, cargo receives the terminal's Ctrl-C.
 		detached: signal !== undefined,

@@ -14,10 +14,8 @@ export const NVCC_FLAGS = 'EC_GPU_CUDA_NVCC_ARGS';
 /** It needs CUDA 12.8. The workspace leaves it out, so that plain cargo works with older toolkits. */
 const BLACKWELL = '--generate-code=arch=compute_120,code=sm_120';
 
-/** The flags for those of our architectures that nvcc knows. The environment overrides them. */
+/** The flags for those of our architectures that nvcc knows. */
 export async function nvccFlags(sources: string, env: NodeJS.ProcessEnv): Promise<string> {
-	const given = env[NVCC_FLAGS];
-	if (given !== undefined) return given;
 	const config = await readFile(join(sources, '.cargo', 'config.toml'), 'utf8');
 	const flags = new RegExp(`^${NVCC_FLAGS} = "(.+)"$`, 'm').exec(config)?.[1];
 	assert(flags !== undefined, 'the workspace sets the flags of nvcc');

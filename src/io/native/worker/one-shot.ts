@@ -5,9 +5,10 @@ import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { parseJson } from '../../../codec/json-read.ts';
 import { PosterError } from '../../../domain/errors.ts';
+import { workerEnvironment } from '../environment.ts';
 import { keepingNohup } from '../nohup.ts';
 
-/** Both default to those of this process. */
+/** The folder defaults to that of this process, and `env` adds to its variables. */
 export interface OneShotOptions {
 	readonly cwd?: string;
 	readonly env?: NodeJS.ProcessEnv;
@@ -19,9 +20,10 @@ export async function runNative(
 	args: readonly string[],
 	onLine: (line: Readonly<Record<string, unknown>>) => void = () => undefined,
 	signal?: AbortSignal,
-	place: OneShotOptions = {},
+	{ cwd, env }: OneShotOptions = {},
 ): Promise<void> {
 	signal?.throwIfAborted();
+	const place = { cwd, env: { ...workerEnvironment(process.env), ...env } };
 	const child = spawn(...keepingNohup(native, args), { ...place, stdio: ['ignore', 'pipe', 'pipe'] });
 	using _ = signal && addAbortListener(signal, () => child.kill('SIGKILL'));
 	let failure: { reason?: unknown; advice?: unknown } | undefined;

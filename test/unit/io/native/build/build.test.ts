@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -7,6 +7,7 @@ import { ensureNative } from '../../../../../src/io/native/build/build.ts';
 import { runNative } from '../../../../../src/io/native/worker/one-shot.ts';
 import { alive } from '../../../../support/descendants.ts';
 import { type EndlessProgram, endlessProgram } from '../../../../support/endless-program.ts';
+import { setVariables } from '../../../../support/set-variables.ts';
 import { until } from '../../../../support/until.ts';
 
 async function endless(t: TestContext, name: string): Promise<EndlessProgram & { root: string }> {
@@ -59,6 +60,23 @@ test('a build for GPUs without nvcc is refused before anything is compiled', asy
 	await writeFile(join(root, 'bin/poster-native'), '', { mode: 0o755 });
 	const advice = /^Install a package .*`npm run release -- --gpu cuda`/;
 	await assert.rejects(ensureNative({ sources, cacheDir: root, gpu: 'cuda' }), { code: 'native-no-nvcc', advice });
+});
+
+test('the variables for building and running Lotus reach neither cargo nor a command of the worker', async (t) => {
+	const { root, bin, path } = await endless(t, 'cargo');
+	await writeFile(path, `#!/bin/sh\nenv > ${root}/env\nexit 1\n`);
+	await writeFile(join(root, 'Cargo.lock'), '');
+	setPath(t, `${bin}:${process.env['PATH']}`);
+	const forBuilds = ['CFLAGS', 'CXXFLAGS', 'CFLAGS_x86_64_unknown_linux_gnu', 'CARGO_PROFILE_RELEASE_PANIC'];
+	const names = [...forBuilds, 'CARGO_ENCODED_RUSTFLAGS', 'EC_GPU_CUDA_NVCC_ARGS', 'BELLMAN_NO_GPU', 'LIBRARY_PATH'];
+	setVariables(t, Object.fromEntries(names.map((name) => [name, 'of-lotus'])));
+	const inherited = async () => (await readFile(join(root, 'env'), 'utf8')).match(/^\w+(?==of-lotus$)/gm).sort();
+
+	await assert.rejects(ensureNative({ sources: root, cacheDir: root }), { code: 'native-build' });
+	assert.deepEqual(await inherited(), ['LIBRARY_PATH']);
+	assert.match(await readFile(join(root, 'env'), 'utf8'), /^CARGO_ENCODED_RUSTFLAGS=$/m, 'it overrides RUSTFLAGS');
+	await assert.rejects(runNative(path, ['seal']), { code: 'native-command' });
+	assert.deepEqual(await inherited(), [...forBuilds, 'CARGO_ENCODED_RUSTFLAGS', 'LIBRARY_PATH'].sort());
 });
 
 test('aborting a one-shot command kills it', async (t) => {

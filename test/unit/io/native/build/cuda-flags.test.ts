@@ -36,6 +36,6 @@ test('the build names the newest compiler that nvcc accepts, unless the environm
 	assert.deepEqual(await hostCompiler({ PATH, NVCC_CCBIN: 'clang++' }), {});
 });
 
-test('flags in the environment are used as they are', async () => {
-	assert.equal(await nvccFlags(SOURCES, { EC_GPU_CUDA_NVCC_ARGS: '--fatbin -arch=sm_61' }), '--fatbin -arch=sm_61');
+test('the targets that Lotus was built for do not replace ours', async () => {
+	assert.match(await nvccFlags(SOURCES, { PATH: '', EC_GPU_CUDA_NVCC_ARGS: '--fatbin -arch=sm_61' }), /code=sm_80/);
 });
