@@ -119,7 +119,7 @@ const CASES = [
 	['parameters of another sector size', { miner: LARGE }, 'parameters', /params fetch --size 32GiB/],
 	['too little memory', { prover: { memory_bytes: 2 ** 20 } }, 'memory', /fewer slots/],
 	['a core that does not exist', { prover: { slots: [{ kind: 'cpu', cpus: '1000' }] } }, 'slots', /core 1000/],
-	['a GPU slot without a GPU', { prover: { slots: [{ kind: 'gpu', device: 0 }] }, native: { gpu_worker: [native] } }, 'slots', /gpu/i],
+	['a GPU slot without a GPU', { prover: { slots: [{ kind: 'gpu' }] }, native: { gpu_worker: [native] } }, 'slots', /gpu/i],
 	['an external prover that exits', { prover: { external: [{ bin: '/bin/false' }] } }, 'slots', /exit/],
 	['a spool that is a file', { spool: { path: at('bad-token') } }, 'disk', /cannot write/],
 ] as const;

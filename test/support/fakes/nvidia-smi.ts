@@ -8,6 +8,8 @@ export interface FakeCard {
 	name?: string;
 	/** @default 24576 */
 	totalMib?: number;
+	/** Further values by the name of their field, such as `compute_cap`. */
+	fields?: Record<string, string>;
 	users?: { pid: number; program: string; usedMib: number }[];
 	/** It has fallen off the bus. Remove it from the list to shift the numbers, as a reboot does. */
 	isLost?: boolean;
@@ -18,6 +20,8 @@ export interface FakeDriver {
 	fault?: keyof typeof DRIVER_FAULTS | 'hangs' | undefined;
 	/** One lost card fails every query without `--id`, as with older drivers. */
 	failsTogether?: boolean;
+	/** A field that this driver is too old for. */
+	unknownField?: string;
 }
 
 const DRIVER_FAULTS = {
@@ -39,6 +43,8 @@ export const freeMibOf = (card: FakeCard): number =>
 export function answerSmi(driver: FakeDriver, args: readonly string[]): { code: number; text: string } | undefined {
 	if (driver.fault !== undefined) return DRIVER_FAULTS[driver.fault];
 	const option = (name: string) => args.find((arg) => arg.startsWith(`--${name}=`))?.split('=')[1];
+	if (option('query-gpu')?.split(',').includes(driver.unknownField))
+		return { code: 2, text: `Field "${driver.unknownField}" is not a valid field to query.` };
 	const size = (mib: number): string => (option('format').includes('nounits') ? `${mib}` : `${mib} MiB`);
 	const id = option('id');
 	const cards = [...driver.cards.entries()].filter(([index, { uuid }]) => [undefined, `${index}`, uuid].includes(id));
@@ -50,7 +56,8 @@ export function answerSmi(driver: FakeDriver, args: readonly string[]): { code: 
 	const records = working.flatMap(([index, card]): object[] => {
 		const { uuid, name = 'NVIDIA GeForce RTX 3090', users = [] } = card;
 		const memory = { 'memory.total': size(totalMibOf(card)), 'memory.free': size(freeMibOf(card)) };
-		if (option('query-gpu')) return [{ index, uuid, name, driver_version: '550.120', ...memory }];
+		const traits = { compute_mode: 'Default', compute_cap: '8.6', ...card.fields };
+		if (option('query-gpu')) return [{ index, uuid, name, driver_version: '550.120', ...memory, ...traits }];
 		return users.map(({ pid, program, usedMib }) => ({
 			gpu_uuid: uuid,
 			pid,

@@ -10,9 +10,20 @@ const ANSWER_MS = 30_000;
 const OUTPUT_CHARS = 65_536;
 const MIB = 2 ** 20;
 const FORMAT = '--format=csv,noheader,nounits';
-// Names come last, because they may contain commas.
-const CARDS = '--query-gpu=index,uuid,memory.total,memory.free,name';
-const CARD_ROW = /^(\d+), (GPU-[^,]+), ([^,]+), ([^,]+), (.+)$/;
+/** The name comes last, because it may contain commas. */
+const FIELDS = [
+	'index',
+	'uuid',
+	'memory.total',
+	'memory.free',
+	'compute_mode',
+	'mig.mode.current',
+	'compute_cap',
+	'name',
+];
+const CARD_ROW = /^\d+, GPU-[^,]+, /;
+/** An older driver refuses a whole query for one field, such as `compute_cap` in series 470. */
+const UNKNOWN_FIELD = /Field "(.+)" is not a valid field/;
 const USERS = '--query-compute-apps=gpu_uuid,pid,used_memory,process_name';
 const USER_ROW = /^(GPU-[^,]+), (\d+), ([^,]+), (.+)$/;
 /** Printed in place of the values of a card that has failed. */
@@ -25,13 +36,19 @@ export interface CardUser {
 	readonly usedBytes: number | undefined;
 }
 
-/** Sizes are undefined where nvidia-smi prints a placeholder such as `[N/A]`. */
+/** Values are undefined where nvidia-smi prints a placeholder such as `[N/A]`. */
 export interface Card {
 	readonly index: number;
 	readonly uuid: string;
 	readonly name: string;
 	readonly totalBytes: number | undefined;
 	readonly freeBytes: number | undefined;
+	/** `Default`, `Exclusive_Process` or `Prohibited`. */
+	readonly computeMode: string | undefined;
+	/** The card is divided into instances. */
+	readonly hasMig: boolean;
+	/** The compute capability, such as 8.6. */
+	readonly capability: number | undefined;
 	/** Largest first. A container does not see the processes outside it. */
 	readonly users: readonly CardUser[];
 }
@@ -53,6 +70,8 @@ export class CardReader {
 	readonly #run: RunSmi;
 	/** Kept until the process has exited, so that a hung driver collects no further ones. */
 	readonly #pending = new Map<string | undefined, Promise<CardReading>>();
+	/** Those that this driver knows. */
+	#fields: readonly string[] = FIELDS;
 
 	constructor(clock: Clock, run: RunSmi) {
 		this.#clock = clock;
@@ -84,14 +103,20 @@ export class CardReader {
 	async #query(args: readonly string[], signal: AbortSignal): Promise<CardReading> {
 		const lines = async (query: string): Promise<string[] | undefined> =>
 			(await this.#run([query, ...args], signal).catch(() => undefined))?.trim().split(/\s*\n\s*/);
-		const listed = await lines(CARDS);
+		const fields = this.#fields;
+		const listed = await lines(`--query-gpu=${fields.join()}`);
 		if (listed === undefined) return { state: 'absent', cards: [] };
+		const [, unknown = ''] = UNKNOWN_FIELD.exec(listed.join()) ?? [];
+		if (fields.includes(unknown) && !signal.aborted) {
+			this.#fields = fields.filter((field) => field !== unknown);
+			return this.#query(args, signal);
+		}
 		const rows = listed.filter((line) => CARD_ROW.test(line) && !FAILED_VALUE.test(line));
 		const users = rows.length > 0 && !signal.aborted ? await lines(USERS) : undefined;
 		const error = listed.filter((line) => !rows.includes(line)).join('; ');
 		return {
 			state: 'answered',
-			cards: rows.map((row) => parseCard(row, users ?? [])),
+			cards: rows.map((row) => parseCard(row, fields, users ?? [])),
 			...(error !== '' && { error: error.slice(0, limits.errorChars) }),
 		};
 	}
@@ -120,14 +145,26 @@ export function nvidiaSmi(env: NodeJS.ProcessEnv): RunSmi {
 		});
 }
 
-function parseCard(row: string, userRows: readonly string[]): Card {
-	const [, index, uuid = '', total, free, name = ''] = CARD_ROW.exec(row) ?? [];
+function parseCard(row: string, fields: readonly string[], userRows: readonly string[]): Card {
+	const values = row.split(', ');
+	const field = (name: string): string | undefined => values[fields.indexOf(name)];
+	const uuid = field('uuid') ?? '';
 	const users = userRows.flatMap((line): CardUser[] => {
 		const [, card, pid, used, program = ''] = USER_ROW.exec(line) ?? [];
 		return card === uuid ? [{ pid: Number(pid), program: programOf(program), usedBytes: bytesOf(used) }] : [];
 	});
 	users.sort((a, b) => (b.usedBytes ?? 0) - (a.usedBytes ?? 0));
-	return { index: Number(index), uuid, name, totalBytes: bytesOf(total), freeBytes: bytesOf(free), users };
+	return {
+		index: Number(field('index')),
+		uuid,
+		name: values.slice(fields.length - 1).join(', '),
+		totalBytes: bytesOf(field('memory.total')),
+		freeBytes: bytesOf(field('memory.free')),
+		computeMode: /^\w+$/.exec(field('compute_mode') ?? '')?.[0],
+		hasMig: field('mig.mode.current') === 'Enabled',
+		capability: Number(field('compute_cap')) || undefined,
+		users,
+	};
 }
 
 /** A process that rewrites its title is listed with its arguments, which may hold a secret. */

@@ -88,6 +88,10 @@ export class GpuWatch {
 		}
 	}
 
+	async card(): Promise<Card | undefined> {
+		return (await this.#probes.status()).card;
+	}
+
 	proved(): void {
 		this.#apply({ type: 'proved' });
 	}

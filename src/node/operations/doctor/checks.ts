@@ -3,7 +3,7 @@ import type { OwnRoles } from '../../base/config/resolve/roles.ts';
 import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
 import type { ChainChecks } from './chain.ts';
 import { type CheckResult, type ExaminedNode, ok, run } from './finding.ts';
-import { checkGpuDrivers } from './gpu-driver.ts';
+import { checkGpus } from './gpu-driver.ts';
 import { checkPaths } from './paths.ts';
 import { checkRoles } from './roles.ts';
 import { checkSoftware, type WorkersOf } from './software.ts';
@@ -35,7 +35,7 @@ export async function* checkSettings(
 	if (started === undefined) return;
 	yield* run('parameters', checkParameters(node.config, started, chain.neededTypes(reported?.miners ?? [])));
 	yield* run('memory', checkMemory(node.config, started));
-	yield* run('gpu', checkGpuDrivers(started.workers, node.isStopped));
+	yield* run('gpu', checkGpus(started.workers, node));
 	// `openWorkers` fails if this limit is too low, so nothing is left to check here.
 	yield* run('open-files', [ok('the limit is high enough')]);
 }

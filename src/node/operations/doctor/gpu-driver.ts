@@ -1,10 +1,11 @@
 /**
- * Checks NVIDIA's driver against the CUDA version that built the worker. A worker starts and finds its card with any
- * driver, so one that is too old would first show when a proof fails.
+ * Checks each slot's card, and NVIDIA's driver against the CUDA version that built the worker. A worker may start and
+ * find its card although it can never prove there, which would first show when a proof fails.
  */
+import { cudaObstacle } from '../../../io/native/gpu/card-support.ts';
 import type { CudaVersions } from '../../../ports/prover.ts';
 import type { Workers } from '../../proving/workers/workers.ts';
-import { type Finding, type Findings, fail, ok } from './finding.ts';
+import { type ExaminedNode, type Finding, type Findings, fail, ok } from './finding.ts';
 
 /**
  * CUDA numbers its versions as 1000 * major + 10 * minor. sppark allocates with `cudaMallocAsync`, which came with
@@ -17,14 +18,23 @@ const FIRST_DRIVERS: ReadonlyMap<number, number> = new Map([
 	[12_000, 525],
 	[13_000, 580],
 ]);
-/** The capabilities for which sppark's build has only PTX: Hopper, and the Blackwell cards before RTX 50. */
-const WITHOUT_MACHINE_CODE: ReadonlySet<number> = new Set([9, 10, 11]);
+/** The capabilities for which some kernels have only PTX: the Blackwell cards before RTX 50. */
+const WITHOUT_MACHINE_CODE: ReadonlySet<number> = new Set([10, 11]);
 
-export async function* checkGpuDrivers(workers: Pick<Workers, 'builtIn' | 'probes'>, isStopped: boolean): Findings {
+export async function* checkGpus(
+	workers: Pick<Workers, 'builtIn' | 'probes' | 'cardOf'>,
+	{ config, isStopped }: Pick<ExaminedNode, 'config' | 'isStopped'>,
+): Findings {
 	for (const [{ name }, worker] of workers.builtIn) {
 		// The workers of a stopped node may still be starting. The check of the slots reports one that fails.
 		if (isStopped) await Promise.allSettled([workers.probes.get(name)?.()]);
-		if (worker.gpu?.cuda !== undefined) yield judgeDriver(name, worker.gpu.cuda);
+		const cuda = worker.gpu?.cuda;
+		// A worker that could not open its card has not said which back end it has.
+		const usesCuda = worker.gpu === undefined ? config.native.gpuBackend === 'cuda' : cuda !== undefined;
+		const card = usesCuda ? await workers.cardOf(name) : undefined;
+		const obstacle = card && cudaObstacle(card, cuda);
+		if (obstacle !== undefined) yield fail(`${name} cannot prove: ${obstacle.reason}`, `${obstacle.fix}.`);
+		if (cuda !== undefined) yield judgeDriver(name, cuda);
 	}
 }
 

@@ -13,7 +13,7 @@ import type { Workers } from '../../proving/workers/workers.ts';
 import { type Findings, fail, ok, warn } from './finding.ts';
 
 export interface StartedWorkers extends Pick<ProofKeys, 'proofTypes'> {
-	readonly workers: Pick<Workers, 'slots' | 'builtIn' | 'probes'>;
+	readonly workers: Pick<Workers, 'slots' | 'builtIn' | 'probes' | 'cardOf'>;
 	readonly keys: readonly VerifyingKey[];
 	readonly winningTypes: WinningTypes | undefined;
 }

@@ -53,7 +53,12 @@ export interface Facts {
 	readonly storage: { readonly section: Table; readonly paths: readonly string[] };
 	/** The API info of each lotus-miner or Curio that has sectors outside these directories. */
 	readonly proxies: readonly string[];
-	readonly prover: { readonly slots: readonly Table[]; readonly external: readonly Table[] };
+	readonly prover: {
+		readonly slots: readonly Table[];
+		readonly external: readonly Table[];
+		/** The slots' devices are CUDA's numbers, which may differ from those of nvidia-smi. */
+		readonly hasOwnNumbers?: boolean;
+	};
 	/** The directory of the proof parameters. */
 	readonly params: string;
 	readonly maxFee: string;

@@ -36,6 +36,11 @@ const STOCK_SLOWDOWN_SPPARK = 32;
  */
 const LOADING = 'params';
 const READING = 'read';
+/**
+ * On a GPU, `params` also loads the kernels. The driver first compiles them if they have no machine code for the card,
+ * and reports nothing for a minute or more. That time does not depend on how fast the card proves.
+ */
+const COMPILE_MS = 150_000;
 
 /** In these phases an idle worker may just be waiting for a disk. */
 export function isReading(phase: string): boolean {
@@ -226,17 +231,20 @@ export class ProofTimes {
 		const history = this.#histories.get(keyOf(slot, proofType));
 		if (history === undefined) return {};
 		const phases = this.phases(slot, proofType);
+		const leastLoadingMs = history.device === 'cpu' ? 0 : COMPILE_MS;
+		const loading = (times: number): Spread =>
+			spreadOf(history.whole.map((ms) => Math.max(ms * times, leastLoadingMs)));
 		if (history.engine !== 'own') {
-			if (engine === 'own') return {};
-			return LOADING in phases ? { ...phases, [LOADING]: spreadOf(history.whole) } : phases;
+			if (engine === 'own') return leastLoadingMs > 0 ? { [LOADING]: loading(1) } : {};
+			return LOADING in phases ? { ...phases, [LOADING]: loading(1) } : phases;
 		}
 		const slowdown = history.device.endsWith('(sppark)') ? STOCK_SLOWDOWN_SPPARK : STOCK_SLOWDOWN;
 		const stockProof = spreadOf(history.whole.map((ms) => ms * slowdown));
-		if (engine === 'own') return { ...phases, [LOADING]: stockProof };
+		if (engine === 'own') return { ...phases, [LOADING]: loading(slowdown) };
 		const bounds = Object.entries(phases).map(
 			([name, usual]) => [name, name === READING ? usual : stockProof] as const,
 		);
-		return Object.fromEntries(bounds);
+		return { ...Object.fromEntries(bounds), [LOADING]: loading(slowdown) };
 	}
 
 	/** Whether the own engine made the latest proof. */

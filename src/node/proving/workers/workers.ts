@@ -7,6 +7,8 @@
  */
 import { join } from 'node:path';
 import type { PoStProofType } from '../../../domain/proof.ts';
+import { workerEnvironment } from '../../../io/native/environment.ts';
+import type { Card } from '../../../io/native/gpu/cards.ts';
 import { NativeChecker } from '../../../io/native/proving/checker.ts';
 import { NativeProverSlot } from '../../../io/native/proving/prover.ts';
 import { makeSample } from '../../../io/native/proving/sample.ts';
@@ -53,6 +55,8 @@ export interface Workers {
 	/** The same for a command that cannot wait for a repair. It also rejects if all slots are GPUs that cannot work. */
 	requireProvers(): Promise<void>;
 	readonly probes: ReturnType<typeof probeProvers>;
+	/** What nvidia-smi shows of a slot's card. Undefined for a CPU slot, or if it does not list the card. */
+	readonly cardOf: (slot: string) => Promise<Card | undefined>;
 	readonly usableMemory: typeof usableMemory;
 	/** Applies to all later proofs in built-in slots. */
 	setMemoryMode(mode: MemoryMode): void;
@@ -108,6 +112,7 @@ export function startWorkers(components: NativeComponents, options: WorkersOptio
 		startProvers: (needs) => startProvers(provers, needs, clock),
 		requireProvers: () => requireProvers(provers, clock),
 		probes: probeProvers(provers),
+		cardOf: async (name) => own.find(({ slot }) => slot.name === name)?.watch?.card(),
 		usableMemory,
 		setMemoryMode: (mode) => {
 			for (const { config: slot, native } of own) {
@@ -131,7 +136,7 @@ function openerOf(components: NativeComponents, { config, scratch }: WorkersOpti
 			{
 				...childOptions,
 				command: pinnedToCpus(commandLine as Command, cpus),
-				env: { ...process.env, ...env },
+				env: { ...(childOptions.isForeign ? process.env : workerEnvironment(process.env)), ...env },
 				scratch: join(scratch, name),
 				nice: nice ?? config.native.nice,
 			},

@@ -12,19 +12,35 @@ export function readCards(env: NodeJS.ProcessEnv): Promise<CardReading> {
 	return new CardReader(createClock(), nvidiaSmi(env)).read();
 }
 
-/** Whether a process with this environment may use the card. */
-export function isVisible({ index, uuid }: Card, { CUDA_VISIBLE_DEVICES: visible }: NodeJS.ProcessEnv): boolean {
-	return visible === undefined || parseList(visible).some((id) => id === String(index) || uuid.startsWith(id));
+/**
+ * Whether this environment allows the card, if its numbers are those of nvidia-smi. That holds for the node's own
+ * variable, because its workers run with CUDA_DEVICE_ORDER=PCI_BUS_ID. For other programs, see `hasOwnNumbers`.
+ */
+export function isVisible({ index, uuid }: Pick<Card, 'index' | 'uuid'>, env: NodeJS.ProcessEnv): boolean {
+	const isCard = (id: string): boolean => id === String(index) || (id.startsWith('GPU-') && uuid.startsWith(id));
+	const { CUDA_VISIBLE_DEVICES: visible } = env;
+	return visible === undefined || parseList(visible).some(isCard);
+}
+
+/**
+ * Whether a program with this environment names cards by numbers of its own. By default, CUDA calls the fastest card 0,
+ * while nvidia-smi follows the bus. The two agree if all cards are alike, and otherwise we cannot tell which is meant.
+ */
+export function hasOwnNumbers({
+	CUDA_VISIBLE_DEVICES: visible = '',
+	CUDA_DEVICE_ORDER: order,
+}: NodeJS.ProcessEnv): boolean {
+	return order !== 'PCI_BUS_ID' && parseList(visible).some((id) => /^\d+$/.test(id));
+}
+
+export function areAlike(cards: readonly Card[]): boolean {
+	return new Set(cards.map(({ name }) => name)).size <= 1;
 }
 
 /** The working devices that CUDA_VISIBLE_DEVICES allows, and the error of nvidia-smi. */
 export async function listGpus(env: NodeJS.ProcessEnv): Promise<{ devices: number[]; error: string | undefined }> {
 	const { cards, error } = await readCards(env);
 	return { devices: cards.filter((card) => isVisible(card, env)).map(({ index }) => index), error };
-}
-
-export async function findGpus(env: NodeJS.ProcessEnv): Promise<number[]> {
-	return (await listGpus(env)).devices;
 }
 
 /** Rejects `prover-no-gpu` if `all` finds none. */

@@ -8,7 +8,9 @@
 import { existsSync, statSync } from 'node:fs';
 import { basename, delimiter, resolve } from 'node:path';
 import { parseList } from '../../../../input/values.ts';
+import type { Card } from '../../../../io/native/gpu/cards.ts';
 import type { Table } from '../../../base/config/load/normalize.ts';
+import { hasOwnNumbers, isVisible } from '../../../base/config/resolve/gpus.ts';
 import type { Source } from '../../common/findings.ts';
 
 export interface Processor {
@@ -54,17 +56,18 @@ export function isFile(path: string): boolean {
 }
 
 /**
- * Undefined if the entries give neither a slot nor an external prover. `folder` is that of the config file. `gpus` are
- * this machine's devices, which an entry gets if it has options but names no device.
+ * Undefined if the entries give neither a slot nor an external prover. `folder` is that of the config file. `cards` are
+ * this machine's. An entry that has options but names no device gets those that `env` allows.
  */
 export function proverOf(
 	all: readonly Processor[],
 	folder: string,
 	env: NodeJS.ProcessEnv,
-	gpus: readonly number[] = [],
+	cards: readonly Card[] = [],
 ): Source['prover'] {
 	const processors = all.filter((entry) => !callsMesh(entry));
-	const wanted = processors.filter(({ bin }) => bin === undefined).flatMap((entry) => slotsOf(entry, gpus));
+	const stock = processors.filter(({ bin }) => bin === undefined);
+	const wanted = stock.flatMap((entry) => slotsOf(entry, cards, env));
 	const byDevice = Map.groupBy(wanted, (slot, i) => slot['device'] ?? `cpu-${i}`);
 	const slots = [...byDevice.values()].map(mergeSlots);
 	const external = processors.flatMap(({ bin, args, envs, concurrent, weight, readyTimeout, options }) => {
@@ -76,21 +79,25 @@ export function proverOf(
 	// Our config does not allow two GPUs with the same `lock_dir`, so a slot keeps it only if no other has that one.
 	const isUnique = (lock: unknown): boolean => lock !== undefined && locks.indexOf(lock) === locks.lastIndexOf(lock);
 	const builtIn = slots.map(({ lock_dir: lock, ...slot }) => (isUnique(lock) ? { ...slot, lock_dir: lock } : slot));
-	return builtIn.length + external.length === 0 ? undefined : { slots: builtIn, external };
+	if (builtIn.length + external.length === 0) return undefined;
+	return { slots: builtIn, external, ...(stock.some(({ envs }) => hasOwnNumbers(envs)) && { hasOwnNumbers: true }) };
 }
 
 /**
  * The built-in slots that replace an entry without `bin`. Damocles locks a GPU through bellperson's file in TMPDIR. A
  * slot uses the same directory, so that both systems can share the card during a migration.
  */
-function slotsOf({ envs, options }: Processor, gpus: readonly number[]): Table[] {
+function slotsOf({ envs, options }: Processor, cards: readonly Card[], env: NodeJS.ProcessEnv): Table[] {
 	const { CUDA_VISIBLE_DEVICES: visible, TMPDIR: lock = '' } = envs;
-	const named = parseList(visible ?? '').flatMap((device) => (/^\d+$/.test(device) ? Number(device) : []));
+	const allowedBy = (variables: NodeJS.ProcessEnv): number[] =>
+		cards.filter((card) => isVisible(card, variables)).map(({ index }) => index);
+	const named = parseList(visible ?? '').flatMap((id) =>
+		/^\d+$/.test(id) ? Number(id) : allowedBy({ CUDA_VISIBLE_DEVICES: id }),
+	);
 	// The entry has nothing to carry over.
 	if (named.length === 0 && Object.keys(options).length === 0) return [];
 	// An empty value or -1 hides every GPU from CUDA, so such an entry proves on the CPU.
-	const hidesGpus = visible === '' || visible === '-1';
-	const devices = named.length > 0 || hidesGpus ? named : gpus;
+	const devices = visible === undefined ? allowedBy(env) : named;
 	if (devices.length === 0) return [{ kind: 'cpu', ...options }];
 	return devices.map((device) => ({ kind: 'gpu', device, ...(existsSync(lock) && { lock_dir: lock }), ...options }));
 }

@@ -5,7 +5,7 @@ import { minerAddress } from '../../../../codec/chain/address.ts';
 import { parseSectorSize } from '../../../../input/values.ts';
 import { scanStores } from '../../../../miner-protocols/storage/store-paths.ts';
 import { compact } from '../../../base/config/load/normalize.ts';
-import { findGpus } from '../../../base/config/resolve/gpus.ts';
+import { readCards } from '../../../base/config/resolve/gpus.ts';
 import { miner, parsed } from '../../../base/config/schema/fields.ts';
 import type { Findings, Source } from '../../common/findings.ts';
 import { decodeAsRust, type ForeignFile, keysOf, notTaken, readForeignToml } from '../../common/foreign-file.ts';
@@ -89,7 +89,7 @@ export async function readDamoclesWorker(
 		miners: [...new Set(allowLists.flatMap((thread) => thread.allowed_miners ?? []))],
 		sectorSizes: allowedByAny(allowLists.map((thread) => thread.allowed_sizes)),
 		storage: paths.length === 0 ? undefined : { section: { paths }, paths },
-		prover: proverOf(windowProcessors, folder, env, await findGpus(env)),
+		prover: proverOf(windowProcessors, folder, env, (await readCards(env)).cards),
 		params: paramsOf(entries),
 	};
 }

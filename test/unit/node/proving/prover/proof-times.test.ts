@@ -227,6 +227,27 @@ test('the own engine’s timings apply when the worker reports that engine', asy
 	assert.equal(hungAfter(), 480_000);
 });
 
+test('a fast card may load its kernels for five minutes, whichever engine has timed it', async () => {
+	for (const [timedBy, device, runs, expectedMs] of [
+		['own', 'a card (sppark)', 'own', 300_000],
+		['own', 'a card', 'own', 300_000],
+		['own', 'a card', 'stock', 300_000],
+		['stock', 'a card', 'stock', 300_000],
+		['stock', 'a card', 'own', 300_000],
+		['own', 'cpu', 'own', 32_000],
+	] as const) {
+		const times = await ProofTimes.load(new MemoryStore(), memoryLog());
+		await times.learn('a', 10, { ms: 4_000, phaseMs: { params: 1, prove: 3_999 }, device, engine: timedBy });
+		const clock = new ManualClock();
+		let hung = false;
+		const known = (engine: ProofEngine | undefined) => times.bounds('a', 10, engine);
+		const watch = new PhaseWatch(clock, { known, attempts: 0, otherPhaseMs: 4_000, hung: () => (hung = true) });
+		watch.onPhase({ phase: 'params', state: 'start', engine: runs });
+		while (!hung) clock.advance(1_000);
+		assert.equal(clock.now(), expectedMs, `${timedBy} on ${device}, then ${runs}`);
+	}
+});
+
 test('timings reset when the device changes, and the watcher gets every estimate', async () => {
 	const times = await ProofTimes.load(new MemoryStore(), memoryLog());
 	const learn = (ms: number, device: string) => times.learn('a', 10, { ms, phaseMs: {}, device });

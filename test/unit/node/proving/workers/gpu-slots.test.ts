@@ -9,6 +9,7 @@ import type { ProofJob, ProofPhase, ProverSlot } from '../../../../../src/ports/
 import { installSmi } from '../../../../support/fakes/nvidia-smi.ts';
 import type { Told } from '../../../../support/fakes/told-worker.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
+import { setVariables } from '../../../../support/set-variables.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
 import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
@@ -62,6 +63,33 @@ test('a GPU worker gets only its device, the engine setting and an empty directo
 		assert.deepEqual([env.order, env.noGpu, cwd], ['PCI_BUS_ID', undefined, []]);
 	}
 });
+
+/** Starts one GPU slot with these keys, and returns the variables that its worker got. */
+async function variablesOf(t: TestContext, keys: (worker: string) => string): Promise<Told['env']> {
+	const file = join(root, `told-${homes}`);
+	const command = [join(FAKES, 'told-worker.ts'), file];
+	const slot = `{ kind = "gpu", ${keys(JSON.stringify([process.execPath, ...command]))} }`;
+	const started = workers(t, `[prover]\nslots = [${slot}]`, command);
+	await started.probes.get(started.slots[0].name)();
+	return JSON.parse(await readFile(file, 'utf8')).env;
+}
+
+test('the settings of Lotus’s libraries reach a third-party worker, but not ours', async (t) => {
+	setVariables(t, { BELLMAN_NO_GPU: '1' });
+	assert.equal((await variablesOf(t, () => 'device = 0')).noGpu, undefined);
+	assert.equal((await variablesOf(t, (worker) => `worker = ${worker}`)).noGpu, '1');
+});
+
+for (const visible of ['1', 'GPU-bb']) {
+	test(`a slot takes no card that CUDA_VISIBLE_DEVICES=${visible} excludes`, async (t) => {
+		setVariables(t, { CUDA_VISIBLE_DEVICES: visible });
+		installSmi(bin, { cards: [{ uuid: 'GPU-aa' }, { uuid: 'GPU-bb' }] });
+		t.after(() => rm(bin, { recursive: true }));
+		assert.equal((await variablesOf(t, () => 'device = 1')).devices, 'GPU-bb');
+		for (const keys of [() => 'device = 0', (worker) => `device = 0, worker = ${worker}`])
+			await assert.rejects(variablesOf(t, keys), /CUDA_VISIBLE_DEVICES excludes GPU 0/);
+	});
+}
 
 function gpuSlot(t: TestContext): ProverSlot {
 	const [slot, ...others] = workers(t, '[prover]\nslots = [{ kind = "gpu" }]\n', [join(FAKES, 'gpu-worker.ts')]).slots;

@@ -89,8 +89,9 @@ const OWNER = ['resident', 10];
 for (const [name, repo, flags, slot, profile] of [
 	['beside a miner', 'miner', [], 'cpu', LOW_PRIORITY],
 	['beside a miner, with --gpus', 'miner', ['--gpus', 'all', '--slots', '0'], 'gpu', LOW_PRIORITY],
-	['with an adapter', 'miner', ['--attach', 'curio'], 'gpu', OWNER],
-	['with a sender', 'miner', ['--sender', SENDER, '--discover'], 'gpu', OWNER],
+	['with an adapter', 'miner', ['--attach', 'curio'], 'cpu', OWNER],
+	['with an adapter and --gpus', 'miner', ['--attach', 'curio', '--gpus', '0'], 'gpu', OWNER],
+	['with a sender', 'miner', ['--sender', SENDER, '--discover'], 'cpu', OWNER],
 	['on a machine of its own', 'none', [], 'gpu', OWNER],
 ] as const) {
 	test(`the card, memory and priority that init takes ${name}`, async () => {

@@ -16,6 +16,9 @@ const root = temporaryFolder('poster-gpus-');
 const A = { uuid: 'GPU-aa' };
 const B = { uuid: 'GPU-bb' };
 const SMALL = { uuid: 'GPU-cc', name: 'NVIDIA GeForce GTX 1650', totalMib: 4096 };
+const FAST = { uuid: 'GPU-dd', name: 'NVIDIA GeForce RTX 4090' };
+const ON_CARD_0 = 'CUDA_VISIBLE_DEVICES=0';
+const IN_USE = { users: [{ pid: 0, program: 'lotus-worker', usedMib: 300 }] };
 const CPU = { kind: 'cpu' };
 const RESERVE = { kind: 'cpu', reserve: true };
 const gpu = (device: number, lockDir?: string) => ({ kind: 'gpu', device, ...(lockDir && { lockDir }) });
@@ -48,6 +51,12 @@ async function init({ cards = [A], fault, env = WORKER, flags = {}, tools = {}, 
 const DAMOCLES = join(root, 'worker.toml');
 writeFileSync(DAMOCLES, '[sealing]\nallowed_miners = [1000]\n[[processors.window_post]]\ncgroup.cpuset = "0"');
 
+function damoclesWith(variables: string): { from: string[] } {
+	const file = join(mkdtempSync(join(root, 'damocles-')), 'worker.toml');
+	writeFileSync(file, `[sealing]\nallowed_miners = [1000]\n[[processors.window_post]]\nenvs = { ${variables} }`);
+	return { from: [file] };
+}
+
 // biome-ignore format: a table
 for (const [name, machine, slots, note] of [
 	['no worker and no toolkit', { env: {}, cards: [A, B] }, [CPU], /Left out GPU 0, 1: .*nvcc is not in PATH.*--gpu cuda.*device = 1/],
@@ -65,14 +74,30 @@ for (const [name, machine, slots, note] of [
 	['a lost card', { cards: [{ ...A, isLost: true }, B] }, [gpu(1), RESERVE], /device handle for GPU0/],
 	['an idle lotus-miner', { processes: [{ comm: 'lotus-miner' }] }, [gpu(0, '/tmp'), RESERVE], /^GPU 0 takes turns with lotus-miner/],
 	['Damocles on the second card', { cards: [A, B], processes: [{ comm: 'damocles-worker', variables: ['TMPDIR=/var/tmp/', 'CUDA_VISIBLE_DEVICES=1'] }] }, [gpu(0), gpu(1, '/var/tmp'), RESERVE], /^GPU 1 takes turns/],
-	['one Lotus on two cards', { cards: [A, B], processes: [{}] }, [gpu(0, '/tmp'), gpu(1), RESERVE], /can use GPU 1 .*CUDA_VISIBLE_DEVICES/],
-	['two locks on one card', { cards: [{ ...A, users: [{ pid: 1, program: 'lotus-worker', usedMib: 300 }] }], processes: [{ comm: 'lotus-miner' }, { variables: ['TMPDIR=/var/tmp'] }] }, [gpu(0, '/var/tmp'), RESERVE], /lotus-miner can use GPU 0 .*another lock/],
+	['one Lotus on two cards', { cards: [A, B], processes: [{}] }, [gpu(0, '/tmp'), RESERVE], /Left out GPU 1: .*only one slot.*CUDA_VISIBLE_DEVICES.*device = 1/],
+	['one Lotus on two named cards', { cards: [A, B], processes: [{}], flags: { gpus: 'all' } }, [gpu(0, '/tmp'), gpu(1), RESERVE], /GPU 1 may run out of memory: lotus-worker can use it/],
+	['two locks on one card', { cards: [{ ...A, users: [{ pid: 1, program: 'lotus-worker', usedMib: 300 }] }], processes: [{ comm: 'lotus-miner' }, { variables: ['TMPDIR=/var/tmp'] }] }, [CPU], /Left out GPU 0: lotus-miner can use it .*another lock.*\/var\/tmp/],
 	['Lotus without a GPU', { processes: [{ variables: ['BELLMAN_NO_GPU=1'] }] }, [gpu(0), RESERVE], /^$/],
-	['Curio', { processes: [{ comm: 'curio' }] }, [gpu(0), RESERVE], /Curio shares no lock. Keep it off/],
-	['a SupraSeal build', { processes: [{ exe: '\0Bellperson  with SupraSeal is being used!\0' }] }, [gpu(0), RESERVE], /SupraSeal/],
-	['a lock per card', { processes: [{ variables: ['BELLPERSON_GPUS_PER_LOCK=1'] }] }, [gpu(0), RESERVE], /GPUS_PER_LOCK/],
-	['Lotus in a container', { processes: [{ hasOwnTmp: true }] }, [gpu(0), RESERVE], /cannot reach its TMPDIR/],
-	['the hidden Lotus of another user', { cards: [{ ...A, users: [{ pid: 7, program: '/usr/bin/lotus-worker', usedMib: 300 }] }] }, [gpu(0), RESERVE], /cannot read its TMPDIR. Set/],
+	['Curio', { processes: [{ comm: 'curio' }] }, [CPU], /Left out GPU 0: .*Curio shares no lock. Keep it off/],
+	['Curio on a named card', { processes: [{ comm: 'curio' }], flags: { gpus: [0] } }, [gpu(0), RESERVE], /Curio shares no lock. Keep it off/],
+	['a SupraSeal build', { processes: [{ exe: '\0Bellperson  with SupraSeal is being used!\0' }] }, [CPU], /SupraSeal/],
+	['a lock per card', { processes: [{ variables: ['BELLPERSON_GPUS_PER_LOCK=1'] }] }, [CPU], /GPUS_PER_LOCK/],
+	['PreCommit2 on the GPU', { processes: [{ variables: ['FIL_PROOFS_USE_GPU_TREE_BUILDER=1'] }] }, [CPU], /PreCommit2/],
+	['PreCommit2 on a named card', { processes: [{ variables: ['FIL_PROOFS_USE_GPU_COLUMN_BUILDER=1'] }], flags: { gpus: [0] } }, [gpu(0, '/tmp'), RESERVE], /PreCommit2/],
+	['PreCommit2 on the CPU', { processes: [{ variables: ['FIL_PROOFS_USE_GPU_TREE_BUILDER=0'] }] }, [gpu(0, '/tmp'), RESERVE], /takes turns/],
+	['Lotus in a container', { processes: [{ hasOwnTmp: true }] }, [CPU], /cannot reach its TMPDIR/],
+	['the hidden Lotus of another user', { cards: [{ ...A, users: [{ pid: 7, program: '/usr/bin/lotus-worker', usedMib: 300 }] }] }, [CPU], /cannot read its TMPDIR. Set/],
+	['Curio on card 0 of two that are alike', { cards: [A, B], processes: [{ comm: 'curio', variables: [ON_CARD_0] }] }, [gpu(1), RESERVE], /Left out GPU 0/],
+	['Curio on card 0 of two that differ', { cards: [A, FAST], processes: [{ comm: 'curio', variables: [ON_CARD_0] }] }, [CPU], /Left out GPU 0.*\nLeft out GPU 1.*UUID/],
+	['the same, in the order of the bus', { cards: [A, FAST], processes: [{ comm: 'curio', variables: [ON_CARD_0, 'CUDA_DEVICE_ORDER=PCI_BUS_ID'] }] }, [gpu(1), RESERVE], /Left out GPU 0/],
+	['the same, by UUID', { cards: [A, FAST], processes: [{ comm: 'curio', variables: ['CUDA_VISIBLE_DEVICES=GPU-dd'] }] }, [gpu(0), RESERVE], /Left out GPU 1/],
+	['a Lotus whose card 0 is seen to be the faster one', { cards: [A, { ...FAST, ...IN_USE }], processes: [{ variables: [ON_CARD_0] }] }, [gpu(0), gpu(1, '/tmp'), RESERVE], /^GPU 1 takes turns/],
+	['a Damocles processor on card 1 of two that are alike', { cards: [A, B], flags: damoclesWith('CUDA_VISIBLE_DEVICES = "1"') }, [gpu(1), RESERVE], /^No miner software/m],
+	['a Damocles processor on card 1 of two that differ', { cards: [A, FAST], flags: damoclesWith('CUDA_VISIBLE_DEVICES = "1"') }, [CPU], /Left out GPU 1: the cards differ/],
+	['a Damocles processor on both of them', { cards: [A, FAST], flags: damoclesWith('CUDA_VISIBLE_DEVICES = "0,1"') }, [gpu(0), gpu(1), RESERVE], /^No miner software/m],
+	['a Damocles processor that names a UUID', { cards: [A, FAST], flags: damoclesWith('CUDA_VISIBLE_DEVICES = "GPU-dd"') }, [gpu(1), RESERVE], /^No miner software/m],
+	['a named card that the environment excludes', { cards: [A, B], env: { ...WORKER, CUDA_VISIBLE_DEVICES: '1' }, flags: { gpus: [0] } }, [gpu(0), RESERVE], /GPU 0 cannot prove yet: CUDA_VISIBLE_DEVICES excludes it/],
+	['a Pascal card beside a newer one', { cards: [{ ...A, fields: { compute_cap: '6.1' } }, B] }, [gpu(1), RESERVE], /Left out GPU 0: .*older than Volta/],
 ] as const) {
 	test(`the slots and the note for ${name}`, async () => {
 		const written = await init(machine);
