@@ -1,4 +1,4 @@
-/** Checks the routes, the gauges and the `--json` output against those that 0.16 has promised. */
+/** Checks the routes, the gauges and the `--json` output against those that 0.17 has promised. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
@@ -27,6 +27,7 @@ import {
 	RELEASE_0_13,
 	RELEASE_0_14,
 	RELEASE_0_16,
+	RELEASE_0_17,
 } from '../support/release.ts';
 import { eventually, firstDeadline, HELD_PROVER, unpackHome } from '../support/stored-home.ts';
 
@@ -194,6 +195,26 @@ test('the promised interfaces, on the homes of earlier releases', async (t) => {
 		await onHome('mode', stored.takenOver[0]);
 		assert.partialDeepStrictEqual((await onHome('history')).rows, [{ work: stored.endedMiss, outcome: 'missed' }]);
 		assert.doesNotMatch(JSON.stringify((await onHome('status')).meshAlarms), /deadline-missed/);
+		moreOutputs.push(outputs);
+	});
+
+	await t.test('the stored home of 0.17 keeps its losses, its events and its unfinished take-overs', async (t) => {
+		const { stored, node, start, outputs, onHome } = await unpackHome(t, RELEASE_0_17);
+		await start();
+		assert.partialDeepStrictEqual(await onHome('status'), { id: stored.id, sectors: stored.sectors });
+		assert.equal((await onHome('roster show')).hash, stored.rosterHash);
+		const { rows, events } = await onHome('history');
+		for (const loss of stored.losses) assert.partialDeepStrictEqual(rows, [loss]);
+		for (const event of stored.pastEvents) assert.partialDeepStrictEqual(events, [event]);
+		await eventually('every miner has a verdict', async () => (await node.status()).verdicts.length === 5);
+		const { miners } = await onHome('mode');
+		for (const name of Object.keys(stored.unfinished))
+			assert.equal(miners.find(({ miner }) => miner === name).oldWindowPost.state, 'may-send', name);
+		const alarms = async () => JSON.stringify((await node.status()).meshAlarms);
+		await eventually('the overdue take-over has its alarm', async () =>
+			(await alarms()).includes(stored.overdue.subject),
+		);
+		assert.partialDeepStrictEqual((await node.status()).meshAlarms, [stored.aged]);
 		moreOutputs.push(outputs);
 	});
 

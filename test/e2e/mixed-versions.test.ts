@@ -1,4 +1,4 @@
-/** Nodes of release 0.16 prove a deadline in one mesh with current nodes. All use the current native worker. */
+/** Nodes of release 0.17 prove a deadline in one mesh with current nodes. All use the current native worker. */
 import assert from 'node:assert/strict';
 import { linkSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,14 +10,14 @@ import { CLI_MAIN } from '../support/cli.ts';
 import { epochsOf, MeshBench, PATIENCE_MS, SETTLE_EPOCHS } from '../support/mesh-bench.ts';
 import { releasedSource } from '../support/released-source.ts';
 
-const RELEASE = releasedSource('0.16');
+const RELEASE = releasedSource('0.17');
 /** Only the current prover serves this miner, and only the released prover the other. Both storage nodes have a sector of each. */
 const NEW_MINER = 1100;
 const OLD_MINER = 1101;
 const DEADLINE = 1;
 const MINERS = [NEW_MINER, OLD_MINER].map((id) => ({ id, deadlines: { [DEADLINE]: [0, 1] } }));
 
-test('a mesh of current nodes and nodes of 0.16', { skip: RELEASE.skip }, async (t) => {
+test('a mesh of current nodes and nodes of 0.17', { skip: RELEASE.skip }, async (t) => {
 	const bench = await MeshBench.startWithStandIn(t, MINERS);
 	const { cluster } = bench;
 	const releasedMain = join(RELEASE.extract(join(bench.folder, 'release')), 'cli/main.ts');

@@ -20,6 +20,7 @@ import {
 	RELEASE_0_13,
 	RELEASE_0_14,
 	RELEASE_0_16,
+	RELEASE_0_17,
 	RELEASES,
 } from '../support/release.ts';
 import { silentLog } from '../support/silent-log.ts';
@@ -31,9 +32,9 @@ const NEW_CHAIN_ALARMS = ['submission-stuck', 'sectors-faulty'];
 
 /** CI checks the data of this home, and the gate that of the others. compatibility.test.ts starts most of them too. */
 const SAMPLE = [RELEASE_0_2];
-/** The homes of 0.13, 0.14 and 0.16 have only the records that those releases added. compatibility.test.ts starts them. */
+/** The homes of 0.13 and later have only the records that those releases added. compatibility.test.ts starts them. */
 const HOMES = [...new Set([...SAMPLE, ...RELEASES])].filter(
-	(release) => ![RELEASE_0_13, RELEASE_0_14, RELEASE_0_16].includes(release),
+	(release) => ![RELEASE_0_13, RELEASE_0_14, RELEASE_0_16, RELEASE_0_17].includes(release),
 );
 const BACKUPS = RELEASES.filter((release) => 'backup' in release.read('home')).reverse();
 const STORED = [

@@ -150,7 +150,7 @@ test('a join that fails after admission resumes as the same member', async () =>
 	assert.equal((await joinAs('resumed', ticket)).id, id);
 });
 
-test("a joiner before 0.16 is refused, and a spent invitation gets nothing without the member's key", async () => {
+test("a joiner before 0.17 is refused, and a spent invitation gets nothing without the member's key", async () => {
 	const ticket = await invite('spent', 'prover');
 	const { id } = Ed25519Identity.generate();
 	const present = async (fields = {}) => {
@@ -164,7 +164,7 @@ test("a joiner before 0.16 is refused, and a spent invitation gets nothing witho
 		});
 		return decodeCbor(await callAsGuest(ticket, request, signal), 1 << 20, 'response');
 	};
-	const { advice } = await present({ release: '0.15.0' });
+	const { advice } = await present({ release: '0.16.0' });
 	assert.match(advice, /Upgrade poster-node on this machine, then use the same invitation/);
 	assert.ok((await present()).roster);
 	assert.equal(member('spent').id, id);

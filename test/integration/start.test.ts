@@ -52,6 +52,6 @@ test('a native worker of an older version', async () => {
 	await refuses(
 		{ prover: { slots: 1 }, native, proofs: { test_parameters: await ensureParams() } },
 		EXIT.home,
-		/is from release 0\.15\.0, and this node needs 0\.16 or later\n {2}Remove POSTER_NATIVE/,
+		/is from release 0\.16\.0, and this node needs 0\.17 or later\n {2}Remove POSTER_NATIVE/,
 	);
 });

@@ -1,4 +1,4 @@
-/** The recorded homes of the releases, and the interfaces that the manual of 0.16 promises. */
+/** The recorded homes of the releases, and the interfaces that the manual of 0.17 promises. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -27,6 +27,7 @@ export const RELEASE_0_12 = new Release('0.12');
 export const RELEASE_0_13 = new Release('0.13');
 export const RELEASE_0_14 = new Release('0.14');
 export const RELEASE_0_16 = new Release('0.16');
+export const RELEASE_0_17 = new Release('0.17');
 /** The releases with a recorded home. The others stored no new format. */
 export const RELEASES = [
 	new Release('0.1'),
@@ -42,10 +43,11 @@ export const RELEASES = [
 	RELEASE_0_13,
 	RELEASE_0_14,
 	RELEASE_0_16,
+	RELEASE_0_17,
 ];
 
 /** Later versions may add to its interfaces, and may not remove from them. */
-export const PROMISED = RELEASE_0_16;
+export const PROMISED = RELEASE_0_17;
 
 export function assertKept(what: string, promised: readonly string[], now: readonly string[]): void {
 	assert.ok(promised.length > 0, `${what}: nothing was recorded`);

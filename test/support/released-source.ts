@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 const ROOT = resolve(import.meta.dirname, '../..');
 
 /** The mixed mesh and the playbook's upgrade use this release. */
-const COMMITS = { '0.16': '45066a8e' };
+const COMMITS = { '0.17': '002d74531' };
 
 export const releasedSource = (version: keyof typeof COMMITS, commit = COMMITS[version]) => ({
 	version,

@@ -24,7 +24,7 @@ const SHIFTED_CLOCK = import.meta.resolve('./fakes/shifted-clock.ts');
 const MOVED_SERVER = import.meta.resolve('./fakes/moved-server.ts');
 const RECORDED_RECEIVER = 'http://127.0.0.1:23506';
 const RECORDED_SOFTWARE = 'http://127.0.0.1:23505';
-/** The dead machines of the miner software in releases 0.11, 0.12 and 0.16. Their stores know them by these addresses. */
+/** The dead machines of the miner software in releases 0.11, 0.12, 0.16 and 0.17. Their stores know them by these addresses. */
 const RECORDED_DEAD_MACHINES = ['http://127.0.0.1:23504', 'http://127.0.0.1:23507'];
 export const HELD_PROVER = join(import.meta.dirname, 'fakes/held-prover.ts');
 const RESIDENT_CLI = join(import.meta.dirname, 'fakes/resident-cli.ts');
@@ -84,12 +84,13 @@ export async function unpackHome(t: TestContext, release: Release, source: 'home
 	const software = answers && (await recordedSoftware(t, answers));
 	if (software) await editConfig((text) => text.replace(RECORDED_SOFTWARE, software.url));
 	const dead = stored.writeToken || stored.lotusMiner ? RECORDED_DEAD_MACHINES : [];
-	for (const url of stored.takenOver ? [...RECORDED_DEAD_MACHINES, RECORDED_SOFTWARE] : dead)
+	const hasOnlyDeadSoftware = stored.takenOver ?? stored.unfinished;
+	for (const url of hasOnlyDeadSoftware ? [...RECORDED_DEAD_MACHINES, RECORDED_SOFTWARE] : dead)
 		preloadInChildren(t, `${MOVED_SERVER}?from=${url}&to=http://127.0.0.1:${await freePort()}`);
 	await editConfig((text) =>
 		text
-			.replace(stored.writeToken || stored.takenOver ? /2350[1-3]/g : /2350[1-4]/g, '0')
-			.replace(stored.takenOver ? /23500/g : /2350[05]/g, port)
+			.replace(stored.writeToken || hasOnlyDeadSoftware ? /2350[1-3]/g : /2350[1-4]/g, '0')
+			.replace(hasOnlyDeadSoftware ? /23500/g : /2350[05]/g, port)
 			.replaceAll(RECORDED_RECEIVER, receiver.url)
 			.replace(`${stored.root}/`, `${folder}/`),
 	);

@@ -296,7 +296,7 @@ Object.assign(process.env, {
 try {
 	await runSteps({
 		'ansible-lint accepts the playbook': lint,
-		'start a first node of release 0.16 by hand': startFirstNode,
+		'start a first node of release 0.17 by hand': startFirstNode,
 		'a typo in the first settings leaves its config as it was': () => refuseSettings(oldArchive, 'main'),
 		'a failed join shows its advice': failJoin,
 		'the playbook installs two more': install,

@@ -5,7 +5,7 @@
  *
  *     npm run gate -- service [--json] [--only PART] [--archive FILE] [--keep]
  *
- * The package is upgraded during a deadline. The playbook upgrades three hosts from 0.16 while deadlines land, then in
+ * The package is upgraded during a deadline. The playbook upgrades three hosts from 0.17 while deadlines land, then in
  * shadow mode, and then until a new alarm stops it. With `--json`, the last line is {"ok","landed"}.
  */
 import assert from 'node:assert/strict';
@@ -263,9 +263,9 @@ async function testPackage() {
 }
 
 async function rollOut() {
-	const source = join(folder, '0.16');
-	const script = releasedSource('0.16').extractReleaseScript(source);
-	// The playbook needs only the archive, and that release cannot build its Debian package beside a GCC from elsewhere.
+	const source = join(folder, '0.17');
+	const script = releasedSource('0.17').extractReleaseScript(source);
+	// The playbook needs only the archive, so we save the time for the Debian package.
 	const noPackage = 'export const canBuildPackage = () => false;\nexport const buildPackage = undefined;\n';
 	await writeFile(join(source, 'scripts/debian-package.ts'), noPackage);
 	const old = await build(script, source);

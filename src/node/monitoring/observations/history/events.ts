@@ -60,7 +60,7 @@ export class EventLog {
 		const all = [incoming, ...same.map(([, { event }]) => event)];
 		const sectors = Math.max(...all.map((event) => event.sectors ?? 0));
 		const merged: PastEvent = {
-			// A member of release 0.16 reports no deadlines, so the fields that one report lacks come from the others.
+			// An event that release 0.16 has stored lacks its deadlines. So the fields that one report lacks come from the others.
 			...Object.assign({}, ...all, all.find(({ severity }) => severity === 'critical') ?? incoming),
 			wallMs: Math.min(...all.map((event) => event.wallMs)),
 			endWallMs: Math.max(...all.map((event) => event.endWallMs)),

@@ -21,8 +21,8 @@ const CERTAIN_RUNS = 3_000;
 /** The sectors that the proofs of the running software will skip. */
 const Skips = z.object({
 	certain: bitfield(Number.MAX_SAFE_INTEGER),
-	/** Nobody reads it, but a member of release 0.16 drops an outage that lacks it. */
-	possible: bitfield(Number.MAX_SAFE_INTEGER),
+	/** Nobody reads it, but a member of release 0.17 drops an outage that lacks it. Later ones do not. */
+	possible: bitfield(Number.MAX_SAFE_INTEGER).optional(),
 	/** It skips at most this many. */
 	count: z.int(),
 });
