@@ -70,7 +70,8 @@ export async function shareLocks(
 		const users = card === undefined ? [] : usersOf(card, cards, sealers);
 		// A lock can serve only one slot, so look for a sealer whose lock no slot has yet.
 		const isFree = (lock: string): boolean => [...slots, ...result].every((other) => other['lock_dir'] !== lock);
-		const lockDir = slot['lock_dir'] ?? users.find((user) => user.lockDir && isFree(user.lockDir))?.lockDir;
+		const givenLock = slot['lock_dir'] as string | undefined;
+		const lockDir = givenLock ?? users.find((user) => user.lockDir && isFree(user.lockDir))?.lockDir;
 		const name = `GPU ${card?.index}`;
 		const conflicts = users.flatMap((user) => conflictOf(user, lockDir) ?? []);
 		if (conflicts.length > 0 && !areChosen) {
@@ -89,19 +90,19 @@ export function howToAdd(slots: readonly Table[]): string {
 	return `Then put ${entries} into prover.slots, and make any CPU slot there { reserve = true }`;
 }
 
-function sharingNote(card: string, sealer: Sealer, slotLock: unknown): string {
+function sharingNote(card: string, sealer: Sealer, slotLock: string | undefined): string {
 	const conflict = conflictOf(sealer, slotLock);
 	if (conflict !== undefined) return `${card} may run out of memory: ${conflict} (${MANUAL}).`;
 	return `${card} takes turns with ${sealer.program} through the lock in ${sealer.lockDir} (${MANUAL}).`;
 }
 
 /** The reason and the remedy. Undefined if the sealer takes turns with a slot that has this lock. */
-function conflictOf({ program, lockDir, obstacle }: Sealer, slotLock: unknown): string | undefined {
+function conflictOf({ program, lockDir, obstacle }: Sealer, slotLock: string | undefined): string | undefined {
 	if (obstacle === undefined && lockDir === slotLock) return undefined;
 	const otherLock =
 		slotLock === undefined
 			? `Its lock in ${lockDir} can serve only one slot. ${SEPARATE_ADVICE}`
-			: `The slot has another lock. Start it with ${String(slotLock)} as its TMPDIR`;
+			: `The slot has another lock. Start it with ${slotLock} as its TMPDIR`;
 	return `${program} can use it at the same time as this node. ${obstacle ?? otherLock}`;
 }
 
