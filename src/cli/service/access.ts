@@ -71,11 +71,11 @@ async function runtimeFolders(writable: readonly WritableFolder[], { uid }: Acco
 
 /** What the service cannot read even with these mounts. The node itself tests the files below a storage path. */
 export async function accessProblems(node: ServedNode, { mounted }: FileView): Promise<AccessProblem[]> {
-	const { config, home, owner } = node;
+	const { config, owner } = node;
 	const shownFolderOf = (path: string): string | undefined => mounted.find((folder) => isWithin(path, folder));
 	// Each test starts a process, and many paths have the same parents.
 	const cache = new Map<string, Promise<boolean>>();
-	const denies = (test: '-r' | '-x', path: string): Promise<boolean> =>
+	const denies: Denies = (test, path) =>
 		cache.getOrInsertComputed(test + path, () => isDenied(owner, test, path, shownFolderOf(path)));
 	const credentials = credentialFiles(config);
 	const files = [...settingFiles(node), ...credentials];
@@ -88,34 +88,50 @@ export async function accessProblems(node: ServedNode, { mounted }: FileView): P
 		const realPath = realPaths[index];
 		// The node reports a path that is missing or hangs.
 		if (!realPath) continue;
-
-		// The path may be in a part of another user's home that the unit does not show.
+		const isCredential = credentials.includes(path);
 		const shownFolder = shownFolderOf(realPath);
-		const inHome = subdirectoryOf(realPath);
-		if (shownFolder === undefined && inHome !== undefined && (await isClosed(dirname(inHome), owner))) {
-			if (credentials.includes(path)) problems.set(realPath, { path, fix: credentialFix(node) });
-			else problems.set(inHome, { path, fix: showFix(inHome) });
+
+		const hidden = shownFolder === undefined ? await hiddenFolder(realPath, owner) : undefined;
+		if (hidden !== undefined) {
+			if (isCredential) problems.set(realPath, { path, fix: credentialFix(node) });
+			else problems.set(hidden, { path, fix: showFix(hidden) });
 			continue;
 		}
 
-		// Otherwise the permissions decide. Find the topmost directory on the way that the user may not enter.
-		const parents = foldersAbove(realPath).filter((folder) => isWithin(folder, shownFolder ?? '/'));
-		let closedFolder: string | undefined;
-		for (const folder of parents) {
-			if (closedFolder === undefined && (await denies('-x', folder))) closedFolder = folder;
-		}
-		const isBlocked = closedFolder !== undefined || (files.includes(path) && (await denies('-r', realPath)));
+		const closed = await closedFolder(realPath, shownFolder ?? '/', denies);
+		const isBlocked = closed !== undefined || (files.includes(path) && (await denies('-r', realPath)));
 		if (!isBlocked) continue;
-		const obstacle = closedFolder ?? realPath;
+		const obstacle = closed ?? realPath;
 		// An ACL cannot help on a network mount. The node's own check of a storage path has the fix.
 		if (mountOf(table, obstacle)?.isNetwork && config.storage?.paths.includes(path)) continue;
-
-		let fix = `Run ${sudo('setfacl', '-m', `u:${owner.name}:${closedFolder ? 'x' : 'r'}`, obstacle)}.`;
-		if (isWithin(realPath, home)) fix = `Run ${sudo('chown', `${owner.name}:`, obstacle)}.`;
-		else if (credentials.includes(path)) fix = credentialFix(node);
-		problems.set(obstacle, { path, fix });
+		problems.set(obstacle, { path, fix: permissionFix(node, realPath, obstacle, isCredential) });
 	}
 	return [...problems.values()];
+}
+
+/** Whether the service's user may not read (`-r`) or enter (`-x`) the path. */
+type Denies = (test: '-r' | '-x', path: string) => Promise<boolean>;
+
+/** If the path is in another user's closed home, the part of that home which the unit would have to show. */
+async function hiddenFolder(path: string, user: Account): Promise<string | undefined> {
+	const inHome = subdirectoryOf(path);
+	return inHome !== undefined && (await isClosed(dirname(inHome), user)) ? inHome : undefined;
+}
+
+/** The topmost directory between `top` and the path that the user may not enter. */
+async function closedFolder(path: string, top: string, denies: Denies): Promise<string | undefined> {
+	for (const folder of foldersAbove(path)) {
+		if (isWithin(folder, top) && (await denies('-x', folder))) return folder;
+	}
+	return undefined;
+}
+
+/** `obstacle` is the path itself, or a directory above it. */
+function permissionFix(node: ServedNode, path: string, obstacle: string, isCredential: boolean): string {
+	const { home, owner } = node;
+	if (isWithin(path, home)) return `Run ${sudo('chown', `${owner.name}:`, obstacle)}.`;
+	if (isCredential) return credentialFix(node);
+	return `Run ${sudo('setfacl', '-m', `u:${owner.name}:${obstacle === path ? 'r' : 'x'}`, obstacle)}.`;
 }
 
 function showFix(folder: string): string {

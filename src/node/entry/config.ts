@@ -16,7 +16,14 @@ export {
 } from '../base/config/config.ts';
 export { readLayer, withBases } from '../base/config/load/layers.ts';
 export { compact, isTable, type Table } from '../base/config/load/normalize.ts';
-export * from '../base/config/load/origins.ts';
+export {
+	flagOf,
+	type Origin,
+	optionsOf,
+	overridesOf,
+	overrideText,
+	variableReferences,
+} from '../base/config/load/origins.ts';
 export { PATH_KEYS } from '../base/config/reload/reloadable.ts';
 export type { ConfigSource, RunningNode, StartOptions } from '../base/config/reload/start-options.ts';
 export { gpuSlots } from '../base/config/resolve/gpus.ts';

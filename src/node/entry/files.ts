@@ -2,4 +2,10 @@
 
 export { type RepairRow, repairPlanned } from '../operations/repair/outcome.ts';
 export type { RepairPlan, Suspects } from '../operations/repair/plan.ts';
-export * from '../proving/params/params.ts';
+export {
+	fetchParameters,
+	type ParamsFinding,
+	type ParamsOptions,
+	type ParamsStep,
+	verifyParameters,
+} from '../proving/params/params.ts';

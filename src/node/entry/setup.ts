@@ -6,7 +6,14 @@ export { type Draft, draftConfig } from '../setup/discovery/draft.ts';
 export { isBesideMiner, joinsBesideMiner, lowPriorityNote } from '../setup/discovery/low-priority.ts';
 export { checkWallets } from '../setup/discovery/machine-flags.ts';
 export { surveySoftware } from '../setup/discovery/software.ts';
-export * from '../setup/discovery/survey.ts';
+export {
+	missingLayers,
+	type Survey,
+	type SurveyFlags,
+	surveyChain,
+	surveyMachine,
+	surveyMiner,
+} from '../setup/discovery/survey.ts';
 export { tokenNotes } from '../setup/discovery/token-notes.ts';
 export { findWorkerLists, saveWorkerLists } from '../setup/discovery/workers.ts';
 export { awaitAdmission } from '../setup/join/await-admission.ts';

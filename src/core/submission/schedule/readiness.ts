@@ -16,6 +16,7 @@
 
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { softwareMaySend } from '../../../domain/mode.ts';
 import type { UnsentReason } from '../../../domain/wait-reasons.ts';
 import type { ChainView } from '../../api.ts';
 import { type Partition, partitionsIn } from '../../deadlines/index.ts';
@@ -133,7 +134,7 @@ function awaitsObjections(state: SubmissionContext, partition: Partition, view: 
 
 function whyWrongEpoch(state: SubmissionContext, partition: Partition, view: ChainView): UnsentReason | null {
 	// Miner software that still sends may skip sectors, so the mesh may have to be faster. Standby has its own epochs.
-	const delayEpochs = view.oldWindowPost === 'may-send' ? 1 : limits.submitDelayEpochs;
+	const delayEpochs = softwareMaySend('active', view.oldWindowPost) ? 1 : limits.submitDelayEpochs;
 	if (view.mode?.mode !== 'standby' && view.epoch < partition.item.open + delayEpochs) return 'too-early';
 	if (isClosedElsewhere(state, partition)) return 'closed';
 	return view.epoch < progressOf(state, partition).retryEpoch ? 'refused-lately' : null;
