@@ -155,7 +155,7 @@ async function sourceHash(sources: string): Promise<string> {
 	const names = await readdir(sources, { recursive: true });
 	for (const name of names.sort()) {
 		const isInSkippedFolder = /(^|\/)(target|fuzz|tests)(\/|$)/.test(name);
-		const isSource = /\.(rs|cu|toml|lock|json)$/.test(name);
+		const isSource = /\.(rs|cuh?|toml|lock|json)$/.test(name);
 		if (isInSkippedFolder || !isSource) continue;
 		const path = join(sources, name);
 		if ((await stat(path)).isFile()) hash.update(`${name}\0`).update(await readFile(path));
