@@ -103,18 +103,20 @@ impl Queue {
         }
     }
 
-    /// Waits for a job, and marks it as running.
+    /// Waits for a job, and marks it as running. During a pause the job goes on waiting, so that a cancel need not end the process.
     pub fn next(&self) -> Job {
-        let mut state = self.lock();
         loop {
+            let is_idle = |state: &mut State| state.waiting.is_empty();
+            let state = self.work_waits.wait_while(self.lock(), is_idle);
+            let state = state.expect("no thread panics while it holds the queue");
+            let pause = Arc::clone(state.waiting[0].phases.pause());
+            drop(state);
+            pause.wait();
+            let mut state = self.lock();
             if let Some(job) = state.waiting.pop_front() {
                 state.running = Some(job.id);
                 return job;
             }
-            state = self
-                .work_waits
-                .wait(state)
-                .expect("no thread panics while it holds the queue");
         }
     }
 
