@@ -94,8 +94,7 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	spool: { stops: ['prover'] },
 	/** The worker through which a storage node reads all its paths. */
 	reader: { stops: ['storage'] },
-	/** Proxy storage is a path that needs the miner software. */
-	path: { uses: ['reader'], follows: ['caller-process'], stops: [] },
+	path: { uses: ['reader'], stops: [] },
 	/** The stream from a storage node to a prover. */
 	link: { uses: ['member'], stops: [] },
 	/** The sectors that a prover samples over that link. */
@@ -112,7 +111,7 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	signers: { follows: ['submitter'], isForSender: true },
 	sender: { isForSender: true, isOnChain: true },
 	debt: { isOnChain: true },
-	sectors: { uses: ['member', 'reader', 'path', 'connection'], follows: ['roles', 'caller-process'] },
+	sectors: { uses: ['member', 'reader', 'path', 'connection'], follows: ['roles'] },
 	/**
 	 * The machines of the miner software, and Curio's database. An adapter notices their failure before a probe does, so
 	 * the adapter's alarm is reported as the cause.
@@ -134,11 +133,11 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	plan: { follows: [...PROVING, ...CHAIN, 'adapter', 'signers', 'sender', 'path', 'read', 'sectors'], isOutcome: true },
 	/** The slots in service. Without any, the adapters withdraw. */
 	capacity: { follows: [...PROVING, 'plan'], isOutcome: true },
-	/** The mesh's proof of one partition. */
-	proof: { uses: ['connection'], follows: [...PROVING, 'path', 'read', 'sectors'], isForSender: true, isOutcome: true },
+	/** The sectors that the proof of one partition lacks. A dead disk or storage node explains it only through them. */
+	proof: { uses: ['connection'], follows: ['sectors', 'link', 'read', 'connection'], isForSender: true, isOutcome: true },
 	message: { uses: CHAIN, follows: ['submitter', 'sender'], isOnChain: true },
-	/** A whole deadline, which can be late or missed. */
-	deadline: { follows: [...PROVING, ...CHAIN, ...SOFTWARE, 'adapter', 'caller', 'caller-sender', 'signers', 'sender', 'path', 'sectors', 'plan', 'capacity', 'proof', 'message'], isOnChain: true, isOutcome: true },
+	/** A whole deadline, which can be late or missed. If it has a message, its proof exists, so that fault comes first. */
+	deadline: { follows: ['message', ...PROVING, ...CHAIN, ...SOFTWARE, 'adapter', 'caller', 'caller-sender', 'signers', 'sender', 'path', 'sectors', 'plan', 'capacity', 'proof'], isOnChain: true, isOutcome: true },
 	/** The miner's faulty sectors. */
 	power: { uses: ['member', 'reader', 'path', 'sectors'], follows: ['proof', 'deadline'], isOnChain: true },
 	/** WinningPoSt. */

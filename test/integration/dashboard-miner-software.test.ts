@@ -66,7 +66,9 @@ test('the dashboard says what the commands say about the miner software', { ...n
 		await section('Adapters')
 			.getByText(/^mainreadylotus-miner.*f01100WindowPoSt.* ago$/)
 			.waitFor();
-		await (await openPast(page, 1)).getByText(/posted0of 1main.* earlieroutside the mesh/).waitFor();
+		await (await openPast(page, 1))
+			.getByText(/posted0of 1mainready .* before the other proof landedoutside the mesh/)
+			.waitFor();
 		await screenshot(page, 'posted');
 	});
 

@@ -308,9 +308,7 @@ test('the dashboard of several miners marks only what a fault concerns', needsBr
 		await section('Nodes')
 			.getByText(/^proverdrained/)
 			.waitFor();
-		await section('Alarms')
-			.getByRole('heading', { name: 'A member was drained and is still stopped: prover' })
-			.waitFor();
+		await section('Alarms').getByRole('heading', { name: 'A member was drained: prover' }).waitFor();
 		await screenshot(page, 'drained');
 	});
 

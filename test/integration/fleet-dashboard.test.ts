@@ -264,7 +264,6 @@ async function busySite(t, browser) {
 			.count(),
 		12,
 	);
-	await section('History').getByText('11 missed (11 not final yet)').waitFor();
 	await screenshot(page, 'busy');
 	await partitions.getByRole('button', { name: 'Show all 600' }).click();
 	assert.equal(await partitions.getByText('proving 40%').count(), 588);

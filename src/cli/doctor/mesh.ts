@@ -16,6 +16,7 @@ import {
 	type NodeRow,
 	ok,
 	type StatusReport,
+	separateFaults,
 	severityOf,
 	skip,
 	warn,
@@ -99,5 +100,7 @@ export function* checkAlarms({ running }: Member): Findings {
 		const failOrWarn = bySeverity(severityOf(group));
 		const finding = failOrWarn(`${headline(leadOf(group))} [${cause.code}]`, fixOf(group));
 		yield { ...finding, ...(isAboutOneMiner && { miner }), incident: cause.id };
+		for (const one of separateFaults(group))
+			yield { ...bySeverity(one.severity)(`${headline(one)} [${one.code}]`, one.fix), incident: one.id };
 	}
 }

@@ -98,7 +98,7 @@ function eventText({ kind, code, id, summary, sectors, cause }: PastEvent): stri
 	return `${summary}${notes.length === 0 ? '' : ` (${notes.join(', ')})`} [${code ?? kind}]`;
 }
 
-function partitionsText({ totals, skippedSectors, rows }: HistoryReport): string {
+function partitionsText({ totals, skippedSectors, disputed, rows }: HistoryReport): string {
 	if (rows.length === 0) return 'No partition was proven or missed in this period.';
 	const { landed, posted, proven, missed } = totals;
 	const total = landed + posted + proven + missed;
@@ -109,11 +109,13 @@ function partitionsText({ totals, skippedSectors, rows }: HistoryReport): string
 		count > 0 ? `${count} ${name}` : [],
 	);
 	const skips = skippedSectors ? ` The proofs on chain skipped ${countOf(skippedSectors, 'sector')}.` : '';
+	const disputes = disputed ? ` ${disputed} of those proofs lost a dispute.` : '';
 	const lines = [
 		renderTable([...columns, ...leads, messageColumn], rows),
 		'',
-		`${countOf(total, 'partition')}${isMixed ? ' and requests' : ''}: ${[...counts, `${missed} missed`].join(', ')}.${skips}`,
+		`${countOf(total, 'partition')}${isMixed ? ' and requests' : ''}: ${[...counts, `${missed} missed`].join(', ')}.${skips}${disputes}`,
 	];
+	if (leads.length > 0) lines.push('"Mesh was" compares the end of its proof with the landing of the other one.');
 	if (rows.length < total) lines.push(`The table shows the newest ${rows.length}. For more, use --limit or --csv.`);
 	return lines.join('\n');
 }

@@ -26,6 +26,8 @@ export interface Outcome {
 		readonly skipped: number;
 		readonly includedAt: number | null;
 		readonly confirmed: boolean;
+		/** The first view in which its nonce was used, by this message or another. */
+		readonly passedEpoch: number | null;
 	} | null;
 	/** No message of the mesh can have proven it: there is none, or the chain has refused them. */
 	readonly isUnsent: boolean;
@@ -51,6 +53,7 @@ export function outcomeOf(state: OutcomeContext, now: number, partition: Partiti
 				skipped: message.submission.call.kind === 'submit-post' ? message.submission.call.params.skipped.size : 0,
 				includedAt: includedAt(message),
 				confirmed: message.status.name === 'confirmed',
+				passedEpoch: message.passedEpoch,
 			},
 			isUnsent: message === null || (messages.every(isDead) && messages.some(({ status }) => status.name === 'failed')),
 		};

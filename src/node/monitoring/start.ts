@@ -30,7 +30,7 @@ import { StallRelay } from './alarms/relay.ts';
 import { DeadMan } from './dead-man.ts';
 import { type Demand, OPEN_INCIDENTS } from './demand.ts';
 import type { Alerts, AlertsReport, Status } from './notifications/alerts.ts';
-import { startJournal } from './notifications/journal.ts';
+import { type Journal, startJournal } from './notifications/journal.ts';
 import { type NotificationNeeds, startNotifications } from './notifications/start.ts';
 import type { Verdict } from './verdict/api.ts';
 import { Judge } from './verdict/judge.ts';
@@ -155,7 +155,7 @@ function startStages(
 			return;
 		}
 		const judgment = verdicts.judge({ ...mesh, incidents: alerts.silences.apply(mesh) });
-		status = { ...mesh, ...judgment };
+		status = { ...mesh, ...judgment, verdicts: judgment.verdicts.map((one) => withEarlierFault(one, journal)) };
 		meshAlarms.excuseMuted(alerts.silences.apply(status));
 		deadMan.judged();
 		journal.update(alerts.report().incidents);
@@ -192,6 +192,12 @@ function startStages(
 		return { ...latest(), incidents: alerts.report().incidents.filter(isNotifiable) };
 	};
 	return { alerts, notifiable, current };
+}
+
+/** After a restart, the checks need a while to raise a known alarm again. Until then, an unknown verdict names it. */
+function withEarlierFault(verdict: Verdict, journal: Journal): Verdict {
+	const [fault] = verdict.state === 'unknown' ? journal.unconfirmedFaults(verdict.miner) : [];
+	return fault ? { ...verdict, reason: `${verdict.reason} Before the restart, this was open: ${fault}.` } : verdict;
 }
 
 function noVerdict(miner: string, { id, detail, fix }: Incident): Verdict {

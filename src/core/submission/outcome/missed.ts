@@ -14,8 +14,8 @@ import { ALARMS, CODES } from '../../../domain/alarms.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { ChainView, EventOf } from '../../api.ts';
 import { markPosted, type Partition, partitionsIn, partitionsOf, raisePartitionAlarm } from '../../deadlines/index.ts';
-import { clearAlarm, currentEpoch, del, emit, keys, put, type Runtime, writeNumbers } from '../../runtime/index.ts';
-import { isInvalid, liveMessageOf, messagesFor } from '../messages.ts';
+import { alarmFacts, clearAlarm, del, emit, keys, put, type Runtime, writeNumbers } from '../../runtime/index.ts';
+import { isInvalid, messagesFor } from '../messages.ts';
 import { type Message, progressOf, type Uses } from '../state.ts';
 import { includedAt } from '../status.ts';
 import { searchMessage } from './inclusion.ts';
@@ -104,9 +104,9 @@ export function onLookedBack(
 	if (posted !== null) for (const view of state.chain.views.values()) detectMissed(state, view);
 }
 
-/** A live message may have landed in the last tipset before the close, which takes a few epochs to confirm. */
-export function isMissed(state: Uses<'roster' | 'submissions' | 'messages'>, partition: Partition): boolean {
-	const timeout = liveMessageOf(state, partition) === undefined ? 0 : limits.confirmationEpochs;
-	const isUnproven = progressOf(state, partition).watched && !partition.posted;
-	return isUnproven && currentEpoch(state.clock, state.now) >= partition.item.close + timeout;
+/** Time alone shows no miss: a node that was cut off at the close has not seen a proof that landed long before. */
+export function isMissed(state: Uses<'submissions'>, partition: Partition): boolean {
+	const { watched, lookBack } = progressOf(state, partition);
+	const isDecided = lookBack === 'answered' || alarmFacts(state, 'deadline-missed', partition.item.id) !== undefined;
+	return watched && !partition.posted && isDecided;
 }

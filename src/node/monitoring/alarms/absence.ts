@@ -11,6 +11,7 @@
  */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { MemberView } from '../../../core/reader.ts';
+import { DRAINED_TITLE } from '../../../domain/alarm-texts.ts';
 import type { Alarm } from '../../../domain/alarms.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -114,7 +115,7 @@ export function memberDown(id: NodeId, self: NodeId, roster: Roster, absent: Abs
 		}),
 	};
 	const drainFacts = {
-		title: 'A member was drained and is still stopped',
+		title: DRAINED_TITLE,
 		reason: `\`poster-node stop --drain\` has stopped it${first ? `, and ${facts.reason}` : ''}.`,
 	};
 	const cause = isDrained ? drainFacts : siteFacts(member, self, roster, absent);

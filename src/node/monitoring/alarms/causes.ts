@@ -1,24 +1,24 @@
 /**
  * One fault raises many alarms: a dead disk also puts sectors at risk, and later makes a proof skip them. This file
- * guesses which incident explains which, so that the operator gets one notification. Start reading at `explain`.
+ * decides which incident explains which, for the notifications, the verdict and the history. Start at `explain`.
  *
  * Each incident concerns a component, such as a storage path or a slot, and domain/path.ts says what each component
- * depends on. A cause must not have begun clearly after its effect. `findCause` then tries three rules in order:
+ * depends on. A cause must lie on its effect's path, and must not have begun clearly after it. `findCause` tries:
  *
  * 1. The effect's component uses the cause's on the same member, as a slot uses its parameter file.
  * 2. The cause is at an earlier stage of the miner's proofs and costs as much, as a dead prover before a late deadline.
- * 3. They began together and look like the same fault, as two disks of one server do.
+ * 3. Two checks have found the same part broken.
  *
- * Checks run at different intervals, so two incidents count as having begun together if they are at most `togetherMs`
- * apart. Within the shorter `settleMs`, they count as simultaneous (delays.ts).
+ * Faults that only begin together do not explain each other. `findCompanion` lets them share a notification. Checks run
+ * at different intervals, so "together" means at most `togetherMs` apart, and "at once" `settleMs` (delays.ts).
  *
- * Invariant: `causedBy` names a root, which has no cause itself. The guess decides only grouping and wording. An
- * incident that is put under the wrong cause is still sent if it adds harm (notifications/harm.ts).
+ * Invariant: `causedBy` names a root, which has no cause itself. An incident that is put into the wrong group is still
+ * sent if it adds harm (notifications/harm.ts).
  *
- * Example: /mnt/1 fails on the member "disks". The `sectors-at-risk` of that path gets it as its cause, by rule 1. So
- * does the failure of /mnt/2 ten seconds later, by rule 3. If /mnt/3 fails an hour later, it is a root of its own.
+ * Example: /mnt/1 fails, and causes the `sectors-at-risk` of that path. /mnt/2 fails ten seconds later. It has no cause,
+ * but it and its own sectors are `groupedWith` /mnt/1. If /mnt/3 fails an hour later, it forms another group.
  */
-import { ALARMS, DEGRADED } from '../../../domain/alarms.ts';
+import { ALARMS, DEGRADED, UNDERPRICED } from '../../../domain/alarms.ts';
 import { COMPONENTS, type Component, type Dependencies } from '../../../domain/path.ts';
 import type { Delays } from './delays.ts';
 import {
@@ -32,7 +32,7 @@ import {
 	overlap,
 	pathsOf,
 } from './faults.ts';
-import type { Incident } from './incident.ts';
+import { groupIdOf, type Incident } from './incident.ts';
 
 /** True if `cause` can explain `effect`, as far as one condition goes. */
 type Relation = (effect: Incident, cause: Incident, delays: Delays) => boolean;
@@ -94,17 +94,8 @@ const usesLocally: Relation = (effect, cause, delays) => {
 /** Rule 1, for a path or a server on another member's machine. */
 const isServedBy: Relation = ({ servedBy }, { code, node }) => code === 'member-down' && node === servedBy;
 
-/**
- * Rule 1, for the miner software's full node, which often only one member probes. Suppose that a and b lose their full
- * node at the same moment, and a also reports that the miner software's is down. They probably all use the same one, so
- * that report explains the incident of b too.
- */
-function sharesFullNode(incidents: readonly Incident[]): Relation {
-	return (effect, cause, delays) =>
-		incidents
-			.filter((other) => other.code === effect.code && Math.abs(lagMs(effect, other)) <= delays.settleMs)
-			.some((other) => usesLocally(other, cause, delays));
-}
+/** Rule 1, for proxy storage, whose path is a URL of the miner software. It may fail long after that has stopped. */
+const isReadThrough: Relation = (effect, cause) => URL.canParse(effect.path ?? '') && isCostly(effect, cause);
 
 /**
  * Rule 2. For example, the only prover of f01000 is down, which stops its proofs and so explains its
@@ -113,6 +104,10 @@ function sharesFullNode(incidents: readonly Incident[]): Relation {
  */
 const costsAsMuch: Relation = (effect, cause, delays) => {
 	if (!sameMiner(effect, cause)) return false;
+	// Sectors cost only the deadlines that have them.
+	if (effect.component === 'proof' && cause.deadlines?.includes(effect.deadline ?? -1) === false) return false;
+	// A message that waits for a lower base fee needs no member any more.
+	if (effect.error === UNDERPRICED && !dependenciesOf(cause).isOnChain) return false;
 	const stopsProofs = Boolean(effect.stops?.length);
 	return stopsProofs ? stopsSameProofs(effect, cause, delays) : endangersSamePower(effect, cause, delays);
 };
@@ -126,30 +121,21 @@ const stopsSameProofs: Relation = (effect, cause, delays) => {
 	return affectsThatDeadline && stops.every((miner) => cause.stops?.includes(miner));
 };
 
-/** For an effect that stops no whole proof, the cause need only be critical for one of its miners. */
-const endangersSamePower: Relation = (effect, cause, delays) => {
+function isCostly(effect: Incident, cause: Incident): boolean {
 	const endangersSameMiner = cause.endangers?.length !== 0 && overlap(minersOf(effect), cause.endangers);
-	const isCostly = endangersSameMiner && cause.severity === 'critical';
-	// An outcome, such as a skipped sector, can show hours after its cause. If it is a warning, any cause will do.
-	if (dependenciesOf(effect).isOutcome) return isCostly || effect.severity === 'warning';
-	// A storage node can read through the miner software, and that path is a URL. Its failure shows only when it is next
-	// used, which may be long after the software has stopped.
-	const isProxy = effect.component === 'path' && URL.canParse(effect.subject);
-	// If the software's lost machine is a known member, it does not explain the disks of another member.
-	const isElsewhere = cause.component === 'caller-process' && cause.node && effect.node && cause.node !== effect.node;
-	return isCostly && (isProxy || (beganTogether(effect, cause, delays) && !isElsewhere));
+	return cause.severity === 'critical' && sameMiner(effect, cause) && endangersSameMiner;
+}
+
+/** An outcome, such as a skipped sector, can show hours after its cause. In shadow mode, both are only warnings. */
+const endangersSamePower: Relation = (effect, cause, delays) => {
+	if (!dependenciesOf(effect).isOutcome) return isCostly(effect, cause) && beganTogether(effect, cause, delays);
+	const slowsSameMiner = cause.slows?.length !== 0 && overlap(minersOf(effect), cause.slows);
+	return isCostly(effect, cause) || (effect.severity === 'warning' && slowsSameMiner);
 };
 
-/** Rule 3, for two incidents of one component. Neither really causes the other, so `byPreference` chooses the cause. */
-const isSameFault: Relation = (effect, cause, delays) => {
-	const isCausePreferred = byPreference(effect, cause) > 0;
-	if (!isCausePreferred) return false;
-	if (effect.code === cause.code) return isRepeatedFinding(effect, cause, delays);
-	return isFoundByTwoChecks(effect, cause, delays);
-};
-
-/** Two alarms with different codes describe one fault if they agree on the miner, the deadline, the place and the time. */
+/** Rule 3. The two must agree on the miner, the deadline, the place and the time, and `byPreference` chooses the cause. */
 const isFoundByTwoChecks: Relation = (effect, cause, delays) => {
+	if (rankOf(effect) <= rankOf(cause)) return false;
 	const isSamePart = effect.component !== null && sameMiner(effect, cause) && effect.deadline === cause.deadline;
 	// A deadline's proofs are the same on every member, even if one of their alarms names a storage node.
 	const isSamePlace = effect.component === 'proof' || samePlace(effect, cause);
@@ -158,10 +144,11 @@ const isFoundByTwoChecks: Relation = (effect, cause, delays) => {
 
 /** One check has raised the same alarm twice, as for two disks of a server. */
 const isRepeatedFinding: Relation = (effect, cause, delays) => {
+	if (effect.code !== cause.code || byPreference(effect, cause) <= 0) return false;
 	// After a long stop, old and new losses seem to have begun together. Their severity still tells them apart.
 	if (isFaulty(effect) && effect.severity !== cause.severity) return false;
 	// Only a root can take in others of its code. Otherwise a chain of close failures would join distant ones.
-	if (cause.causedBy !== undefined) return false;
+	if (groupIdOf(cause) !== cause.id) return false;
 	// The mute of one member must not hide another.
 	if (effect.silenced?.kind !== cause.silenced?.kind) return false;
 	// Some checks number their outages, so that no guess is needed.
@@ -171,17 +158,35 @@ const isRepeatedFinding: Relation = (effect, cause, delays) => {
 	return beganTogether(effect, cause, delays) && (effect.subject === cause.subject || samePlace(effect, cause));
 };
 
-/** Returns copies of the incidents, in the same order, with `causedBy` set to the root cause of each. */
-export function explain(incidents: readonly Incident[], delays: Delays): Incident[] {
-	const all = incidents.map(({ causedBy: _causedBy, ...incident }): Incident => incident);
+/** The machine of the miner software may export the storage, unless that machine is known to be another member. */
+const mayShareMachine: Relation = (effect, cause, delays) => {
+	const isElsewhere = cause.node && effect.node && cause.node !== effect.node;
+	return isCostly(effect, cause) && beganTogether(effect, cause, delays) && !isElsewhere;
+};
+
+/** a and b lose their full node at once, and only a probes that of the miner software. They may all use the same one. */
+function mayShareFullNode(incidents: readonly Incident[]): Relation {
+	return (effect, cause, delays) =>
+		incidents
+			.filter((other) => other.code === effect.code && Math.abs(lagMs(effect, other)) <= delays.settleMs)
+			.some((other) => usesLocally(other, cause, delays));
+}
+
+/** Returns copies of the incidents, in the same order, with `causedBy` and `groupedWith` set anew. */
+export function explain(incidents: readonly Incident[], delays: Delays, before = incidents): Incident[] {
+	const all = incidents.map(({ causedBy: _causedBy, groupedWith: _groupedWith, ...incident }): Incident => incident);
 	const byId = new Map(all.map((incident) => [incident.id, incident]));
-	const rootOf = (incident: Incident): Incident => {
-		const cause = byId.get(incident.causedBy ?? '');
-		return cause === undefined ? incident : rootOf(cause);
+	const follow = (incident: Incident, nextId: (one: Incident) => string | undefined): Incident => {
+		const next = byId.get(nextId(incident) ?? '');
+		return next === undefined || next === incident ? incident : follow(next, nextId);
 	};
+	// At the close, the sectors that a proof lacked become faulty, and their alarm no longer leads to the cause. So the
+	// alarms about that deadline, which have one subject, keep the cause that they had `before`.
+	const explained = before.filter(({ component, causedBy }) => component === 'proof' && causedBy);
+	const earlierCauses = new Map(explained.map(({ subject, causedBy = '' }) => [subject, byId.get(causedBy)]));
 	const ordered = all.toSorted(byPreference);
 	const byComponent = Map.groupBy(ordered, ({ component }) => component);
-	// The text of a lost block already gives its cause, from the record of its request. That needs no guess.
+	// The text of a lost block already gives its cause, from the record of its request.
 	for (const effect of ordered.filter(({ code }) => code !== 'block-lost')) {
 		// An incident that already leads back to the effect cannot be its cause, because that would be a cycle.
 		const search: Search = (rule, components = []) =>
@@ -189,22 +194,46 @@ export function explain(incidents: readonly Incident[], delays: Delays): Inciden
 				.values()
 				.flatMap((component) => byComponent.get(component) ?? [])
 				.filter((one) => mayExplain(effect, one) && beganEarlyEnough(effect, one, delays))
-				.find((one) => rule(effect, one, delays) && rootOf(one) !== effect);
-		const cause = findCause(effect, all, search);
-		if (cause !== undefined) effect.causedBy = cause.id;
+				.find((one) => rule(effect, one, delays) && follow(one, groupIdOf) !== effect);
+		const earlier = effect.component === 'proof' ? earlierCauses.get(effect.subject) : undefined;
+		const cause = findCause(effect, search) ?? search((_, one) => one === earlier, earlier && [earlier.component]);
+		const companion = cause ? undefined : findCompanion(effect, all, search);
+		if (cause) effect.causedBy = cause.id;
+		if (companion) effect.groupedWith = companion.id;
 	}
-	return all.map((incident) => (incident.causedBy ? { ...incident, causedBy: rootOf(incident).id } : incident));
+	return all.map((incident) => {
+		const root = follow(incident, ({ causedBy }) => causedBy);
+		const head = follow(root, groupIdOf);
+		return {
+			...incident,
+			...(root !== incident && { causedBy: root.id }),
+			...(head !== root && { groupedWith: head.id }),
+		};
+	});
 }
 
-/** Returns the first incident of these components that can explain the effect by this rule. */
+/** Returns the first incident of these components that has this relation to the effect. */
 type Search = (rule: Relation, components?: readonly (Component | null)[]) => Incident | undefined;
 
-/** Tries the three rules. `uses` lists the components for rule 1, and `follows` the earlier stages for rule 2. */
-function findCause(effect: Incident, all: readonly Incident[], search: Search): Incident | undefined {
+const isStorage = ({ component }: Incident): boolean => component === 'path' || component === 'sectors';
+
+/** `uses` lists the components for rule 1, and `follows` the earlier stages for rule 2. */
+function findCause(effect: Incident, search: Search): Incident | undefined {
 	const { uses, follows } = dependenciesOf(effect);
-	const usedPart =
+	return (
 		search(usesLocally, uses) ??
 		search(isServedBy, effect.servedBy ? ['member'] : []) ??
-		search(sharesFullNode(all), uses?.includes('caller-full-node') ? ['caller-full-node'] : []);
-	return usedPart ?? search(costsAsMuch, follows) ?? search(isSameFault, [effect.component]);
+		search(isReadThrough, isStorage(effect) ? ['caller-process'] : []) ??
+		search(costsAsMuch, follows) ??
+		search(isFoundByTwoChecks, [effect.component])
+	);
+}
+
+function findCompanion(effect: Incident, all: readonly Incident[], search: Search): Incident | undefined {
+	const usesFullNode = dependenciesOf(effect).uses?.includes('caller-full-node');
+	return (
+		search(mayShareFullNode(all), usesFullNode ? ['caller-full-node'] : []) ??
+		search(mayShareMachine, isStorage(effect) ? ['caller-process'] : []) ??
+		search(isRepeatedFinding, [effect.component])
+	);
 }

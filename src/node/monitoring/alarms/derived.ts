@@ -5,13 +5,13 @@
  * landed.
  *
  * Example: nobody is proving a partition 20 epochs before its close, so `deadline-at-risk` says "No proof exists yet."
- * From the close on, it says that the deadline was missed. It ends when the proof lands, or when
- * `deadline-missed` replaces it a few epochs after the close.
+ * After the close it says that the deadline was missed, but only once the full node shows that. It ends when the proof
+ * lands, or when `deadline-missed` replaces it a few epochs after the close.
  */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ItemFilter, ItemView } from '../../../core/api.ts';
-import { TEXTS } from '../../../domain/alarm-texts.ts';
+import { CLOSED_TITLE, TEXTS } from '../../../domain/alarm-texts.ts';
 import type { Alarm } from '../../../domain/alarms.ts';
 import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -42,8 +42,10 @@ export interface OwnStatus {
 	readonly alarms: readonly Alarm[];
 	/** Why a partition has no proof on chain, if the miner software sends it. */
 	readonly explainLate?: (work: WorkId) => Explanation | undefined;
-	/** True if the proof landed in the deadline's last tipset, which `posted` does not show yet. */
-	readonly hasJustLanded?: ((work: WorkId) => boolean) | undefined;
+	/** Whether the proof of a deadline that has just closed is on chain, which `posted` may not show yet. */
+	readonly hasJustLanded?: ((work: WorkId) => boolean | undefined) | undefined;
+	/** True if the partition had `deadline-at-risk` before its close. */
+	readonly wasLate?: (work: WorkId) => boolean;
 	/** True while the mesh has the proof or will have it in time, and its own message is not overdue. */
 	readonly isOnSchedule?: (item: ItemView) => boolean;
 	/** True if no sector of the partition has a usable copy. */
@@ -53,7 +55,7 @@ export interface OwnStatus {
 /** Returns the node's alarms together with the derived ones. */
 export function withDerivedAlarms(status: OwnStatus): Alarm[] {
 	const { self, isChainLost, chainError = 'no full node answers', isStoreStalled, items, alarms } = status;
-	const all = [...alarms];
+	const all = alarms.map((alarm) => withFinding(alarm, status));
 	const storeError = 'writes fail or hang, so it neither claims nor submits';
 	if (isStoreStalled) all.push({ code: 'store-stalled', subject: self, facts: { reason: storeError } });
 	if (isChainLost) return [...all, { code: 'chain-lost', subject: self, facts: { reason: chainError } }];
@@ -63,8 +65,10 @@ export function withDerivedAlarms(status: OwnStatus): Alarm[] {
 		const { work, miner, deadline, partition, posted, result } = item;
 		const hasLanded = posted || status.hasJustLanded?.(work);
 		if (hasLanded || missed.has(work)) continue;
-		const noProof =
-			item.epochsLeft > 0 ? 'No proof exists yet.' : 'No proof was on chain at the close, and the mesh had none.';
+		// A node that was cut off or behind at the close has not seen the proof, which may have landed long before.
+		const isMissed = hasLanded === false;
+		if (item.epochsLeft <= 0 && !isMissed && !status.wasLate?.(work)) continue;
+		const noProof = item.epochsLeft > 0 ? 'No proof exists yet.' : 'The mesh had no proof at the close.';
 		const reason = result === null ? noProof : 'The proof has not landed.';
 		// If the miner software should send the proof, what is known about its delay replaces that reason.
 		const { finding, isKnownOutage } = status.explainLate?.(work) ?? {};
@@ -84,6 +88,7 @@ export function withDerivedAlarms(status: OwnStatus): Alarm[] {
 				...place,
 				reason,
 				...(item.epochsLeft > 0 ? softwareFacts : closedFacts(closedReason ?? finding?.reason ?? reason, finding)),
+				...(item.epochsLeft <= 0 && { title: isMissed ? TEXTS['deadline-missed'].title : CLOSED_TITLE }),
 				...(hasNothingToProve && UNREADABLE_PARTITION),
 				...(willMeshSend && { severity: 'warning' }),
 			},
@@ -92,13 +97,20 @@ export function withDerivedAlarms(status: OwnStatus): Alarm[] {
 	return all;
 }
 
+/** If the warning knew the cause by itself, the miss gives it too. */
+function withFinding(alarm: Alarm, { explainLate }: OwnStatus): Alarm {
+	if (alarm.code !== 'deadline-missed') return alarm;
+	const { code, reason } = explainLate?.(alarm.subject as WorkId)?.finding ?? {};
+	return code ? { ...alarm, facts: { ...alarm.facts, code, reason: `${alarm.facts.reason} ${reason}` } } : alarm;
+}
+
 /** After the close, no step can save the deadline, so the finding's advice no longer applies. */
 function closedFacts(reason: string, finding: Explanation['finding'] | undefined): Alarm['facts'] {
 	return {
-		title: TEXTS['deadline-missed'].title,
 		reason,
 		advice: 'Repair the cause before the next deadline. `poster-node deadlines` shows when that is.',
 		...(finding?.component && { component: finding.component }),
+		...(finding?.code && { code: finding.code }),
 		...(finding?.graceEpochs && { graceEpochs: finding.graceEpochs }),
 	};
 }

@@ -91,6 +91,7 @@ function figuresOf(group: readonly Alarm[], nameOf: (id: string) => string): Par
 		path: valuesOf('path')[0],
 		error: valuesOf('code')[0],
 		deadline: valuesOf('deadline')[0],
+		deadlines: valuesOf('deadlines')[0]?.split(',').map(Number),
 		isRecovery: group.every(({ facts }) => facts.method === 'DeclareFaultsRecovered') || undefined,
 		graceEpochs: valuesOf('graceEpochs')[0],
 		outage: valuesOf('outage')[0],

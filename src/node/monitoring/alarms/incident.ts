@@ -54,6 +54,8 @@ export const incidentFields = z.object({
 	error: text.optional(),
 	/** The index of the first deadline that it affects. */
 	deadline: z.number().optional(),
+	/** For sectors in one place: all deadlines that have some of them. */
+	deadlines: z.array(z.number()).max(limits.queryItems).optional(),
 	/** Set if it concerns the declaration of that deadline's recovery, which must land before the fault cutoff. */
 	isRecovery: z.boolean().optional(),
 	/** The size of the problem, such as a number of sectors. */
@@ -76,6 +78,8 @@ export const incidentFields = z.object({
 	endangers: z.array(text).max(limits.rosterMiners).optional(),
 	/** The miners for which it costs whole proofs, and not only the sectors that cannot be read. The verdict sets it. */
 	stops: z.array(text).max(limits.rosterMiners).optional(),
+	/** The miners whose provers it takes away or hinders, even if that costs no power. The verdict sets it. */
+	slows: z.array(text).max(limits.rosterMiners).optional(),
 	/** Set if it concerns only miners without live sectors. It is listed, but not notified. */
 	hasNoStake: z.boolean().optional(),
 	/** Set if an ordinary restart of the miner software raises the same alarm. */
@@ -84,6 +88,8 @@ export const incidentFields = z.object({
 	isInGrace: z.boolean().optional(),
 	/** The id of the incident that explains this one. Each node works it out for itself. */
 	causedBy: z.hex().length(16).optional(),
+	/** The id of an incident that does not explain this one, but began with it and heads their shared notification. */
+	groupedWith: z.hex().length(16).optional(),
 	/** Set while an ack or a mute keeps the incident from being notified. */
 	silenced: z.object({ kind: z.enum(['ack', 'mute']), untilWallMs: wallMs }).optional(),
 });
@@ -139,6 +145,11 @@ export function truncateFairly(
 		const omitted = dropped.reduce((sum, one) => sum + 1 + (one.omitted ?? 0), incident.omitted ?? 0);
 		return dropped.length === 0 ? incident : { ...incident, omitted };
 	});
+}
+
+/** The id of the incident that heads the group of this one. That may be its own. */
+export function groupIdOf({ id, causedBy, groupedWith }: Incident): string {
+	return groupedWith ?? causedBy ?? id;
 }
 
 export function isNotifiable({ hasNoStake }: Incident): boolean {

@@ -33,7 +33,7 @@ export class MissCost {
 		return this.#summaryOf(miner)?.deadlines[deadline]?.unreadablePartitions?.includes(partition) === true;
 	}
 
-	/** Adds the power to a miss, and the number of sectors to an alarm that warns of one. */
+	/** Adds the power to an alarm about a partition, and the number of sectors to one that warns of a miss. */
 	addTo(alarm: Alarm): Alarm {
 		if (alarm.code !== 'deadline-missed') return this.#withSectors(alarm);
 		const { code, subject, facts } = alarm;
@@ -53,10 +53,17 @@ export class MissCost {
 	#withSectors(alarm: Alarm): Alarm {
 		const { code, subject, facts } = alarm;
 		const { component } = ALARMS[code];
-		if (component !== 'deadline' && component !== 'message') return alarm;
 		const item = this.#core.partition(subject as WorkId)?.item;
-		if (item === undefined || this.#core.epoch() >= item.close) return alarm;
-		return alarmOf(code, subject, { ...facts, count: item.sectorCount });
+		const isWhole = component === 'deadline' || component === 'message';
+		if (!isWhole && component !== 'proof') return alarm;
+		// A proof that skips sectors costs only those.
+		const sectors = 'skipped' in facts ? facts.skipped : (facts.count ?? item?.sectorCount);
+		const { sectorSize } = this.#summaryOf(facts.miner) ?? {};
+		return alarmOf(code, subject, {
+			...facts,
+			...(sectors && sectorSize && { powerBytes: sectors * sectorSize }),
+			...(isWhole && item && this.#core.epoch() < item.close && { count: item.sectorCount }),
+		});
 	}
 
 	#summaryOf(address: string | undefined): MinerSummary | undefined {

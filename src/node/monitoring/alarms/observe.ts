@@ -16,11 +16,14 @@
 
 import type { CoreReader } from '../../../core/reader.ts';
 import { type Alarm, alarmOf } from '../../../domain/alarms.ts';
+import { setBounded } from '../../../domain/bounded-map.ts';
+import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { nodeView } from '../../base/runtime/alarms.ts';
 import type { MemberDirectory } from '../observations/members/members.ts';
 import { setups } from '../observations/members/setup.ts';
+import type { Explanation } from '../observations/miner-software/deadlines/deadline-watch.ts';
 import type { Health } from '../observations/sectors/api.ts';
 import { crashLoop, outdatedMember } from './absence.ts';
 import { delaysFor } from './delays.ts';
@@ -51,8 +54,14 @@ export function observations(
 	const past = new PastAlarms(core, () => health.summaries(), ended);
 	const sendTimes = new SendTimes(core);
 	const costs = new MissCost(core, () => health.summaries());
+	/** The partitions that were late, with the last explanation. The watch forgets that when the next deadline opens. */
+	const late = new Map<string, Explanation | undefined>();
 
 	const raisedAlarms = (own: OwnState, isStoreStalled: boolean) => {
+		const explainLate = (work: WorkId): Explanation | undefined => {
+			const isClosed = core.epoch() >= (core.partition(work)?.item.close ?? 0);
+			return own.explainLate?.(work) ?? (isClosed ? late.get(work) : undefined);
+		};
 		const isOverdue = overdueFilter(own.explainLate);
 		// A node reports a late proof only if its own full node has shown that the partition is due.
 		const view = nodeView(core, alarms, (item, epochsLeft) => isOverdue(item, epochsLeft) && core.wasSeenDue(item.id));
@@ -61,9 +70,13 @@ export function observations(
 			...view,
 			...own,
 			isStoreStalled,
+			explainLate,
+			wasLate: (work) => late.has(work),
 			isOnSchedule: (item) => sendTimes.isOnSchedule(item, own.isChainDegraded),
 			isUnreadable: (facts) => costs.isUnreadable(facts),
 		});
+		for (const { code, subject } of raised)
+			if (code === 'deadline-at-risk') setBounded(late, subject, explainLate(subject as WorkId), limits.works);
 		return { raised, synced: view.synced };
 	};
 

@@ -16,7 +16,7 @@ import { limits } from '../../../domain/limits.ts';
 import { count, fitStatement, text, wallMs } from '../../base/messaging/bounds.ts';
 import { renewedValue, type SharedValues } from '../../base/messaging/shared-values.ts';
 import { isFaulty, outlastsCause, overlap } from '../alarms/faults.ts';
-import type { Incident } from '../alarms/incident.ts';
+import { groupIdOf, type Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { FaultReadings } from './fault-readings.ts';
 import { type Coverage, Harms, mentions, unrecoveredIn } from './harm.ts';
@@ -64,10 +64,9 @@ function findMutedThreats(incidents: readonly Incident[], pages: readonly Covera
 export function threatsBehind(losses: readonly Incident[], threats: readonly Incident[]): Incident[] {
 	if (losses.length === 0) return [];
 	const miners = losses.map(({ subject }) => subject);
-	const causeOf = ({ id, causedBy }: Incident): string => causedBy ?? id;
 	const direct = threats.filter((one) => overlap(one.endangers ?? one.miners, miners));
-	const causes = new Set([...losses, ...direct].map(causeOf));
-	return threats.filter((one) => causes.has(causeOf(one)));
+	const causes = new Set([...losses, ...direct].map(groupIdOf));
+	return threats.filter((one) => causes.has(groupIdOf(one)));
 }
 
 /**

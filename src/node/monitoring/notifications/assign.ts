@@ -89,8 +89,8 @@ export function assign(
 	};
 
 	const groupIdOf = (incident: Incident): string => {
-		const { id, causedBy = '' } = incident;
-		const cause = byId.get(causedBy);
+		const { id, causedBy = '', groupedWith = causedBy } = incident;
+		const cause = byId.get(groupedWith);
 		if (isFaulty(incident)) return groupIdOfFaulty(incident, cause);
 
 		const coverage = coverageById.get(id) ?? coverageOfFailedSlot(incident) ?? coverageOfOutage(incident);
@@ -99,7 +99,7 @@ export function assign(
 		const isLaterEvent = coverage?.isOfEvent && incident.sinceWallMs > coverage.wallMs;
 		const isNotified = coverage !== undefined && !isLaterEvent;
 		const isNewMiss = incident.code === 'deadline-missed' && !isNotified;
-		const predictedBy = isNewMiss ? coverageOfMiss(incident, cause) : undefined;
+		const predictedBy = isNewMiss ? coverageOfMiss(incident, byId.get(causedBy)) : undefined;
 		if (predictedBy !== undefined) return predictedBy.id;
 		// A miss or a lost block of which nobody has warned gets its own page, even if it has a cause.
 		if (isLossEvent(incident)) return isNotified ? coverage.id : id;

@@ -26,7 +26,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Severity } from '../../../domain/alarms.ts';
 import { isFaulty, isLossEvent, outlastsCause } from '../alarms/faults.ts';
-import { mostUrgent } from '../alarms/group.ts';
+import { groupOf } from '../alarms/group.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { hasUnannouncedLoss, type Unannounced } from './announced-losses.ts';
@@ -122,7 +122,7 @@ export class Changes {
 		// The operator has acknowledged these losses, and there is nothing to repair.
 		if (unmuted.every((one) => outlastsCause(one) && this.#isSilenced(one))) return;
 		const isAlreadyAnnounced = unmuted.every((one) => this.#isAnnouncedLoss(one));
-		this.#drafts.push({ listed: ledBy(mostUrgent(lead, unmuted), unmuted), isAlreadyAnnounced });
+		this.#drafts.push({ listed: ledBy(groupOf(lead, unmuted).cause, unmuted), isAlreadyAnnounced });
 	}
 
 	/**
@@ -144,7 +144,8 @@ export class Changes {
 		const { id, code, severity } = old.incident;
 		const unsilenced = group.filter((one) => !this.#isSilenced(one));
 		// If a rack is down and the member in the headline returns, another member of the rack becomes the lead.
-		const lead = unsilenced.find((one) => one.id === id) ?? unsilenced.find((one) => one.code === code);
+		const head = unsilenced.find((one) => one.id === id) ?? unsilenced.find((one) => one.code === code);
+		const lead = head && groupOf(head, unsilenced).cause;
 		if (isStillFiring(old)) {
 			const incident = lead === undefined ? old.incident : { ...headingOf(ledBy(lead, unsilenced), old), severity };
 			this.firing.push({ ...old, incident, consequences: unsilenced.filter((one) => one !== lead) });

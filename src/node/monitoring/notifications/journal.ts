@@ -8,9 +8,9 @@
  * incident still dates from 10:00, and the history gets it with 20 sectors.
  */
 import { z } from 'zod';
-import { TEXTS } from '../../../domain/alarm-texts.ts';
+import { CLOSED_TITLE, TEXTS } from '../../../domain/alarm-texts.ts';
 import { expected } from '../../../domain/errors.ts';
-import { wallMs as wallTime } from '../../base/messaging/bounds.ts';
+import { shownText, wallMs as wallTime } from '../../base/messaging/bounds.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { EventHub } from '../../base/runtime/event-hub.ts';
 import { historyPauseMs } from '../../base/runtime/pace.ts';
@@ -90,6 +90,13 @@ export class Journal {
 			.map(({ id, wallMs }) => ({ id, sinceWallMs: wallMs }));
 	}
 
+	/** The headlines of the miner's critical faults from the previous run that the checks have not found again. */
+	unconfirmedFaults(miner: string): string[] {
+		return [...this.#previous.values()]
+			.filter(({ code = '', severity }) => severity === 'critical' && !isEvent({ code }))
+			.flatMap(({ miners, summary }) => (miners.length === 0 || miners.includes(miner) ? summary : []));
+	}
+
 	/** A resting node lacks the verdict's incidents, and does not see the others end in time. So it reports nothing. */
 	update(incidents: readonly Incident[], isResting = false): void {
 		const now = this.#ports.clock.wallMs();
@@ -121,7 +128,9 @@ export class Journal {
 		const { clock, store } = this.#ports;
 		const wallMs = clock.wallMs();
 		const open = this.#entries(wallMs);
-		const key = open.map(({ id, cause, summary }) => id + cause + summary).join();
+		const key = open
+			.map(({ id, cause, causeText, summary, isClosed }) => [id, cause, causeText, summary, isClosed])
+			.join();
 		if (key === this.#saved.key && Math.abs(wallMs - this.#saved.wallMs) < SAVE_MS) return;
 		// An incident that has ended must be in the stored history before it leaves the stored list.
 		const write = (): Promise<void> => store.write([writeOf(KEY, { wallMs, open })]);
@@ -153,26 +162,40 @@ export class Journal {
 
 function entryOf(incident: Incident, all: readonly Incident[], earlier: PastEvent | undefined, now: number): PastEvent {
 	const { id, code, nodes, miners = [], deadline, causedBy } = incident;
-	const summary = headline(incident);
-	// After the close there is nothing new to learn about a deadline, and after a restart its alarm knows less.
-	const isClosed = incident.summary === TEXTS['deadline-missed'].title && earlier?.summary === summary;
-	const detail = (isClosed && earlier.detail) || incident.detail;
-	const root = causedBy === undefined ? undefined : all.find((one) => one.id === causedBy && one.code !== code);
+	// After the close, no fault can be a cause any more. The warning keeps its title too, because the miss has an entry.
+	const isClosed = [CLOSED_TITLE, TEXTS['deadline-missed'].title].includes(incident.summary);
+	const atClose = isClosed ? earlier : undefined;
+	const root = atClose ? undefined : all.find((one) => one.id === causedBy);
 	const cause = root?.code ?? earlier?.cause;
+	const causeText = root ? causeTextOf(incident, root, all) : earlier?.causeText;
+	// After a restart, the alarm of a closed deadline knows less than its entry.
+	const detail = (atClose?.isClosed && atClose.detail) || incident.detail;
 	const sectors = Math.max(sectorsOf([incident]), earlier?.sectors ?? 0);
 	const otherDeadlines = earlier?.deadlines?.filter((one) => one !== deadline) ?? [];
+	const deadlines = deadline === undefined ? undefined : [...otherDeadlines, deadline].slice(-MOST_DEADLINES);
 	return {
 		kind: 'incident',
 		id,
 		code,
 		severity: earlier?.severity === 'critical' ? 'critical' : incident.severity,
-		summary,
+		summary: atClose?.summary ?? headline(incident),
 		miners,
 		nodes,
 		wallMs: Math.min(Math.round(incident.sinceWallMs), now),
 		endWallMs: now,
 		...(sectors > 0 && { sectors }),
 		...(cause && { cause }),
-		...(deadline !== undefined && { deadlines: [...otherDeadlines, deadline].slice(-MOST_DEADLINES), detail }),
+		...(isClosed && { isClosed }),
+		...(deadlines && { deadlines, detail, ...(causeText && { causeText }) }),
 	};
+}
+
+/** If both provers are down, each is a cause. The details of a fault are added only if they are about this deadline. */
+function causeTextOf({ stops = [], deadline }: Incident, root: Incident, all: readonly Incident[]): string {
+	const stopsToo = (one: Incident): boolean =>
+		one.code === root.code && one.deadline === root.deadline && stops.some((miner) => one.stops?.includes(miner));
+	const sentences = all
+		.filter((one) => one === root || stopsToo(one))
+		.map((one) => (one.deadline === deadline ? `${headline(one)}. ${one.detail}` : `${headline(one)}.`));
+	return shownText.parse(sentences.join(' '));
 }

@@ -27,9 +27,16 @@ import { coarseDuration, compareNames, countOf, powerText } from '../../../text/
 import { minersText } from '../../../text/lists.ts';
 import { withSudo, withSudoIn } from '../../../text/sudo.ts';
 import { isEvent, isFaulty, membersAtFault, minersOf, outlastsCause, stoppedRoles } from '../alarms/faults.ts';
-import { fixOf, pluralTitleOf, sectorsOf } from '../alarms/group.ts';
+import { fixOf, pluralTitleOf, sectorsOf, separateFaults, sharesTitle } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
-import { FALLBACK_TEXTS, jointRescueAdvice, STANDBY_TEXT, shownState, type Verdict } from '../verdict/api.ts';
+import {
+	FALLBACK_TEXTS,
+	isAboutPastLoss,
+	jointRescueAdvice,
+	STANDBY_TEXT,
+	shownState,
+	type Verdict,
+} from '../verdict/api.ts';
 import type { Judgment } from '../verdict/judge.ts';
 import { REMINDER_ID } from './loss-reminder.ts';
 
@@ -47,6 +54,8 @@ export interface Notification {
 	readonly incident: Incident;
 	/** The other incidents of the message. In a resolve, those that are still open. */
 	readonly consequences?: readonly Incident[];
+	/** The ids of those that are faults of their own, and are shown with their fix. `withVerdicts` adds them. */
+	readonly separate?: readonly string[];
 	/** Why it is sent again. */
 	readonly why?: 'changed' | 'grown' | 'reminder' | undefined;
 	/** The number of affected sectors when it last grew, and how often it has grown. */
@@ -86,7 +95,8 @@ export function withVerdicts(notification: Notification, { verdicts: all, stakes
 	const endangered = verdicts.filter(({ causes }) => hasAnyInGroup(causes));
 	const figures = figuresOf(lead, group, endangered);
 	const fix = withRescue(repairOf(lead, consequences), endangered);
-	return { ...notification, incident: { ...lead, ...figures, fix }, verdicts };
+	const separate = separateFaults({ cause: lead, consequences }).map(({ id }) => id);
+	return { ...notification, incident: { ...lead, ...figures, fix }, separate, verdicts };
 }
 
 /**
@@ -192,15 +202,17 @@ function lossLines(lead: Incident, group: readonly Incident[]): string[] {
 }
 
 function detailLines(notification: Notification): string[] {
-	const { incident, consequences = [] } = notification;
+	const { incident, consequences = [], separate = [] } = notification;
 	// Some faults stop a member's role without naming the member. Only their reporters show where to look.
 	const needsReporters = stoppedRoles(incident) && membersAtFault(incident).length === 0;
-	const unnamed = unnamedIn(incident, consequences).map((one) => withoutPlaceOf(incident, one));
+	const faults = separate.flatMap((id) => consequences.filter((one) => one.id === id));
+	const unnamed = unnamedIn(incident, consequences, faults).map((one) => withoutPlaceOf(incident, one));
 	return [
 		`Details: ${incident.detail}`,
 		needsReporters ? `Reported by ${incident.nodes.join(', ')}.` : '',
 		repeatLine(notification),
 		silenceLine(notification),
+		...faults.flatMap((one) => [`Another fault: ${headline(one)}. ${one.detail}`, `Its fix: ${one.fix}`]),
 		...omittedLines([incident, ...consequences]),
 		...consequenceLines('Also', unnamed),
 	].filter((line) => line !== '');
@@ -245,12 +257,16 @@ function ackLines({ incident, why }: Notification): string[] {
 }
 
 /**
- * The consequences that need a line of their own. The title of several members that are down already names each of
- * them. The title of several losses lacks their deadlines and sizes, so those keep their lines.
+ * The consequences that need a line of their own. The `separate` faults are shown in full, and the title of several
+ * members that are down already names each. The title of several losses lacks their deadlines, so those keep their lines.
  */
-export function unnamedIn(lead: Incident, consequences: readonly Incident[]): readonly Incident[] {
+export function unnamedIn(
+	lead: Incident,
+	consequences: readonly Incident[],
+	separate: readonly Incident[],
+): Incident[] {
 	const titleNamesAll = standsForGroup(lead) && !outlastsCause(lead);
-	return consequences.filter(({ code }) => !titleNamesAll || code !== lead.code);
+	return consequences.filter((one) => !separate.includes(one) && !(titleNamesAll && sharesTitle(lead, one)));
 }
 
 function consequenceLines(label: string, consequences: readonly Incident[]): string[] {
@@ -270,7 +286,8 @@ export function consequenceText(incidents: readonly Incident[]): string {
 	const isByMiner = miners.length > 1 && others.length > 0 && incidents.every((one) => one.miners?.length === 1);
 	const more = others.length > 0 ? `, and ${others.length} more` : '';
 	const head = isByMiner ? `${first.summary}: ${minersText(miners)}` : headline(first) + more;
-	if (first.code === 'proof-held') return `${head}. ${first.detail} ${fixOf({ cause: first, consequences: others })}`;
+	if (first.code === 'proof-held')
+		return `${head}. ${first.detail} ${fixOf({ cause: first, consequences: others }, [])}`;
 	const sectors = sectorsOf(incidents);
 	return head + (sectors > 0 ? ` (${countOf(sectors, 'sector')})` : '');
 }
@@ -312,11 +329,6 @@ function verdictLines(verdicts: readonly Verdict[], incidents: readonly Incident
 		const isCauseListed = group.some(({ causes }) => incidents.some(({ id }) => causes.includes(id)));
 		return `${subject} at risk${isCauseListed ? '' : ' because of another alarm'}${figures}.`;
 	});
-}
-
-/** True if the verdict names harm that is already done. Its time left then runs to the cutoff for a recovery. */
-function isAboutPastLoss({ cause: code }: Verdict): boolean {
-	return code !== null && outlastsCause({ code });
 }
 
 /** Such as ": 1 TiB of power, 30 min left". It is empty if neither figure is known. */

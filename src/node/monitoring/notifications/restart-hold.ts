@@ -11,7 +11,7 @@
  *     after 5 min    it is still down           released: one page names the member and its sectors
  */
 import { explain } from '../alarms/causes.ts';
-import type { Incident } from '../alarms/incident.ts';
+import { groupIdOf, type Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { restartMsOf, tolerableWaitMs } from '../alarms/urgency.ts';
 import type { Listed } from './draft.ts';
@@ -42,7 +42,8 @@ export class RestartHold {
 
 		// A consequence of this fault can appear much later than the fault. It is young and so looks like a restart, but it
 		// must not delay the message about its own cause.
-		const isConsequence = (one: Incident): boolean => one.causedBy === lead.id && one.code !== lead.code;
+		const isConsequence = (one: Incident): boolean =>
+			groupIdOf(one) === groupIdOf(lead) && one.id !== groupIdOf(one) && one.code !== lead.code;
 		const isRestarting = isSettling || incidents.some((one) => one.isInGrace && !isConsequence(one));
 		return isRestarting && tolerableWaitMs(listed, delays) > delays.settleMs;
 	}
@@ -55,7 +56,6 @@ function groupedWithAbsentMembers({ incidents, impending, delays }: MeshStatus):
 	const assumedDown = impending.map((one) => ({ ...one, stops: one.miners }));
 	const expected = explain([...assumedDown, ...incidents], delays);
 	// `explain` keeps the order, so the absent members come first.
-	const rootOf = ({ id, causedBy }: Incident): string => causedBy ?? id;
-	const roots = new Set(expected.slice(0, impending.length).map(rootOf));
-	return new Set(expected.filter((one) => roots.has(rootOf(one))).map(({ id }) => id));
+	const roots = new Set(expected.slice(0, impending.length).map(groupIdOf));
+	return new Set(expected.filter((one) => roots.has(groupIdOf(one))).map(({ id }) => id));
 }

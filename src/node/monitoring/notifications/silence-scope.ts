@@ -17,7 +17,7 @@
 import type { Clock } from '../../../ports/clock.ts';
 import { membersAtFault, outlastsCause } from '../alarms/faults.ts';
 import type { Group } from '../alarms/group.ts';
-import type { Incident } from '../alarms/incident.ts';
+import { groupIdOf, type Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { assign } from './assign.ts';
 import { type Coverage, Harms, includesProofs } from './harm.ts';
@@ -73,7 +73,7 @@ export function severityToCover(group: readonly Incident[]): Incident['severity'
  * makes an old incident look young, so a cause that the mute has already recorded is never new.
  */
 export function isNewCause(incident: Incident, { joined }: Coverage, { delays }: Mesh, clock: Clock): boolean {
-	if (incident.causedBy || joined.includes(incident.id)) return false;
+	if (groupIdOf(incident) !== incident.id || joined.includes(incident.id)) return false;
 	const ageMs = Math.abs(clock.wallMs() - incident.sinceWallMs);
 	return ageMs < delays.downMs + delays.togetherMs;
 }
@@ -120,12 +120,9 @@ function mutedBy({ node, code, covered }: Silence, { incidents, isSettling }: Me
 		return node === undefined || members.includes(node);
 	};
 	const matchedCodeById = new Map(incidents.filter(matches).map((incident) => [incident.id, incident.code]));
-	// Two members that go down together are grouped as cause and consequence. The mute of one must not hide the other, so
-	// a consequence with the code of its cause is not muted.
-	const hasMutedCause = (one: Incident): boolean => {
-		const codeOfCause = matchedCodeById.get(one.causedBy ?? '');
-		return codeOfCause !== undefined && codeOfCause !== one.code;
-	};
+	// Two members that go down together share a group. The mute of one must not hide the other.
+	const hasMutedCause = ({ code, causedBy = '', groupedWith = '' }: Incident): boolean =>
+		[causedBy, groupedWith].some((id) => (matchedCodeById.get(id) ?? code) !== code);
 	// A member that has just returned is no longer a cause, but needs a moment to take up the proofs that it had stopped.
 	const awaitsMember = (incident: Incident): boolean => {
 		if (!isSettling || incident.code !== 'deadline-at-risk') return false;

@@ -24,7 +24,7 @@ import type { Log } from '../../../ports/log.ts';
 import { fitStatement } from '../../base/messaging/bounds.ts';
 import type { SharedValues } from '../../base/messaging/shared-values.ts';
 import { type Group, sectorsOf } from '../alarms/group.ts';
-import type { Incident } from '../alarms/incident.ts';
+import { groupIdOf, type Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { Harms } from './harm.ts';
 import { KnownLosses } from './known-losses.ts';
@@ -165,7 +165,7 @@ export class Silences {
 		// A miss stays listed after the repair has lowered the ack's counts. Only its id keeps it acknowledged then.
 		if (silence.kind === 'ack') return group.filter(isMiss);
 		// A mute stores the causes whose first minutes are over, so that they can never widen it again.
-		return group.filter((one) => !one.causedBy && !isNewCause(one, coverage, mesh, this.#clock));
+		return group.filter((one) => groupIdOf(one) === one.id && !isNewCause(one, coverage, mesh, this.#clock));
 	}
 
 	/**

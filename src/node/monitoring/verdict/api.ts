@@ -2,7 +2,9 @@
  * The verdict answers "is this miner's power safe?". Reports, metrics and notifications all show this one value, so
  * they cannot disagree. decide.ts computes it.
  */
+
 import { type RescueState, rescueAdvice } from '../../../domain/rescue.ts';
+import { outlastsCause } from '../alarms/faults.ts';
 
 export const VERDICT_STATES = ['safe', 'at-risk', 'unknown'] as const;
 
@@ -59,6 +61,11 @@ export interface Verdict {
  */
 export function shownState({ state, requestsOnly, awaitsRequest }: Verdict): Verdict['state'] | 'ready' {
 	return state === 'safe' && (requestsOnly || awaitsRequest) ? 'ready' : state;
+}
+
+/** True if the verdict names harm that is already done. Its time left then runs to the cutoff for a recovery. */
+export function isAboutPastLoss({ cause: code }: Verdict): boolean {
+	return code !== null && outlastsCause({ code });
 }
 
 /** One command for all miners that the mesh can rescue. Undefined if there is none. */

@@ -47,6 +47,7 @@ import {
 	leadingFault,
 	risksNoPower,
 	rootCauseOf,
+	slowsProvers,
 	stopsAll,
 } from './threats.ts';
 import { canProveAlone, mayBeProvenElsewhere, wholePath } from './whole-path.ts';
@@ -71,6 +72,8 @@ export interface Decision {
 	readonly severities: ReadonlyMap<string, Severity | null>;
 	/** The ids of the incidents that cost the miner whole proofs. */
 	readonly stopping: ReadonlySet<string>;
+	/** The ids of those that the miner's provers depend on, whether or not that costs power. */
+	readonly slowing: ReadonlySet<string>;
 	/** The power and the time left if only these incidents and their consequences were open. */
 	stakesOf(ids: readonly string[]): Stakes;
 	/** False for a miner without live sectors. */
@@ -130,7 +133,7 @@ export function decide(situation: Situation, miner: ActorId, context: DecisionCo
 	const causes = mayBeSafeElsewhere ? [] : rankedThreats;
 
 	const evidence = evidenceOf(assessment, context);
-	const concluded = conclusion(path, causes[0], evidence, context);
+	const concluded = conclusion(path, causes, evidence, context);
 	// If lotus-miner's own prover or the mesh's standby steps in, the reason gets a sentence about that.
 	const fallback = concluded.state === 'safe' ? undefined : fallbackOf(path, stopping);
 	const standbyCovers = isCoveredByStandby(assessment, evidence);
@@ -154,6 +157,7 @@ export function decide(situation: Situation, miner: ActorId, context: DecisionCo
 		verdict,
 		severities: severitiesOf(assessment),
 		stopping: new Set(stopping.map(({ id }) => id)),
+		slowing: new Set(path.incidents.filter((one) => slowsProvers(path, one)).map(({ id }) => id)),
 		stakesOf: stakesOfIds,
 		hasStake: path.summary?.live !== 0,
 		missingEvidence: doubtToReport(assessment, verdict, evidence),
@@ -257,12 +261,13 @@ function doubtToReport(
 
 function conclusion(
 	path: MinerPath,
-	root: Incident | undefined,
+	causes: readonly Incident[],
 	evidence: Evidence,
 	{ planDoubt, fitsWithReserve }: DecisionContext,
 ): Pick<Verdict, 'state' | 'cause' | 'reason' | 'advice' | 'awaitsRequest'> {
+	const [root] = causes;
 	if (root !== undefined)
-		return { state: 'at-risk', cause: root.code, reason: `${groupHeadline(root, path.incidents)}.`, advice: root.fix };
+		return { state: 'at-risk', cause: root.code, reason: `${groupHeadline(root, causes)}.`, advice: root.fix };
 	if (evidence.state === 'unknown')
 		return { state: 'unknown', cause: evidence.doubt, reason: evidence.reason, advice: evidence.advice };
 	// A miner that proves without the mesh is safe whatever the mesh's provers do. Its reason may say that the mesh can

@@ -101,10 +101,10 @@ export class Judge {
 		// the new ones.
 		const previous = new Map(last.incidents.map((incident) => [incident.id, incident]));
 		const withOldRatings = reported.map((incident): Incident => {
-			const { endangers = [], stops } = previous.get(incident.id) ?? {};
-			return { ...incident, endangers, stops };
+			const { endangers = [], slows = [], stops } = previous.get(incident.id) ?? {};
+			return { ...incident, endangers, slows, stops };
 		});
-		const linked = { ...situation, incidents: explain(withOldRatings, delays) };
+		const linked = { ...situation, incidents: explain(withOldRatings, delays, last.incidents) };
 		const decisions = situation.miners.map((miner) =>
 			decide(linked, miner, {
 				inRoster,
@@ -122,7 +122,7 @@ export class Judge {
 		const rated = mergeIncidents([...rate(reported, decisions, last.incidents), ...unknownAlarms, ...stillPaused]);
 		// Mark the incidents that may be only a restart, so that their notification waits.
 		const graced = rated.map((one) => withGrace(one, situation.wallMs, delays));
-		const incidents = explain(graced, delays);
+		const incidents = explain(graced, delays, last.incidents);
 		const verdicts = decisions.map((decision) => withOpenAlarms(decision, incidents));
 		const stakesOf: Judgment['stakesOf'] = (miner, some) =>
 			decisions.find(({ verdict }) => verdict.miner === miner)?.stakesOf(some.map(({ id }) => id));

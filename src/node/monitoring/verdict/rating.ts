@@ -44,6 +44,7 @@ export function rate(
 			...(severity !== raisedSeverity && { severity, raisedSeverity }),
 			...(stops.length > 0 && { stops }),
 			...(epochsLeft < Infinity && { epochsLeft }),
+			slows: withSectors.filter(({ slowing }) => slowing.has(id)).map(({ verdict }) => verdict.miner),
 			endangers: endangered.map(({ verdict }) => verdict.miner),
 			...(withSectors.length === 0 && minersOf(incident) !== undefined && { hasNoStake: true }),
 		};
@@ -71,7 +72,13 @@ export function withOpenAlarms({ verdict, severities }: Decision, incidents: rea
 	);
 	return {
 		...verdict,
-		...(verdict.state === 'safe' && critical && { despite: groupHeadline(critical, incidents) }),
+		...(verdict.state === 'safe' &&
+			critical && {
+				despite: groupHeadline(
+					critical,
+					incidents.filter(({ id }) => severities.get(id) === 'critical'),
+				),
+			}),
 		warnings: [...verdict.warnings, ...addedWarnings.map(({ id }) => id)],
 	};
 }

@@ -67,15 +67,24 @@ function powerOf(path: MinerPath, causes: readonly Incident[], lostSectors: numb
 	if (summary === undefined) return reportedBytes;
 	const { deadlines, sectorSize, atRisk, live } = summary;
 
-	// An incident that names a deadline and no power costs the whole deadline.
-	const namedDeadlines = exclusive.filter((one) => one.powerBytes === undefined).flatMap((one) => one.deadline ?? []);
-	const named = deadlines.filter(({ index }) => namedDeadlines.includes(index));
-	const inNamedDeadlines = named.reduce((sum, deadline) => sum + dueSectors(deadline), 0);
+	// The alarms of one deadline describe the same partitions. One that gives no power costs the whole deadline,
+	// unless it is about skipped sectors.
+	const aboutDeadlines = exclusive.filter(({ component, powerBytes }) =>
+		component === 'proof' ? powerBytes !== undefined : component !== 'sectors' && component !== 'power',
+	);
+	const named = deadlines.flatMap((deadline) => {
+		const own = aboutDeadlines.filter((one) => one.deadline === deadline.index);
+		const sizes = own.map(({ powerBytes }) =>
+			powerBytes === undefined ? dueSectors(deadline) : powerBytes / sectorSize,
+		);
+		return sizes.length === 0 ? [] : Math.max(...sizes);
+	});
+	const inNamedDeadlines = named.reduce((sum, count) => sum + count, 0);
 	const sectorAlarms = exclusive.filter(({ component }) => component === 'sectors');
 	const unreadable = sectorAlarms.reduce((sum, { count = atRisk }) => sum + count, 0);
 
 	let sectors = Math.max(reportedBytes / sectorSize, inNamedDeadlines, unreadable, lostSectors);
-	if (sectors === 0 && namedDeadlines.length === 0) {
+	if (sectors === 0 && named.length === 0) {
 		// No cause gives a size. A storage fault then costs the sectors without another copy, and any other fault costs
 		// all.
 		const areStorageFaults = causes.every((one) => hidesSectors(path, one));

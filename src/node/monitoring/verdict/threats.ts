@@ -14,7 +14,7 @@
  */
 
 import { dependenciesOf } from '../alarms/causes.ts';
-import { brokenBy, outlastsCause, stoppedRoles } from '../alarms/faults.ts';
+import { brokenBy, hostsOf, outlastsCause, stoppedRoles } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import { isCoveredOutage } from './miner-software.ts';
 import type { Check } from './path/checks.ts';
@@ -36,9 +36,7 @@ export function findThreats(path: MinerPath, pathCheck: Check, byId: IncidentsBy
 		.sort((a, b) => urgencyOf(b) - urgencyOf(a));
 	// A cause ranks with the threat that it explains. The cause of a past loss is not added in this way, because it
 	// may endanger nothing more.
-	const roots = threats
-		.filter((one) => !outlastsCause(one))
-		.map((incident) => byId.get(incident.causedBy ?? '') ?? incident);
+	const roots = threats.filter((one) => !outlastsCause(one)).map((incident) => rootCauseOf(incident, byId));
 	return [...new Set([...roots.filter((root) => !costsOnlyShadow(path, root)), ...threats])];
 }
 
@@ -115,10 +113,16 @@ function urgencyOf(incident: Incident): number {
 	return incident.component === 'sectors' ? URGENCY.unreadableSectors : URGENCY.other;
 }
 
-/** The incident whose repair ends this one. A cause with the same code is only a similar fault elsewhere. */
+/** The incident whose repair ends this one. */
 export function rootCauseOf(incident: Incident, byId: IncidentsById): Incident {
-	const cause = byId.get(incident.causedBy ?? '');
-	return cause === undefined || cause.code === incident.code ? incident : cause;
+	return byId.get(incident.causedBy ?? '') ?? incident;
+}
+
+/** True for a fault of one of the miner's provers or of their links, and for one that is no single member's. */
+export function slowsProvers(path: MinerPath, incident: Incident): boolean {
+	if (incident.component === 'sectors' || isStorageFault(path, incident)) return false;
+	const members = incident.component === 'link' ? incident.nodes : hostsOf(incident);
+	return !isMemberFault(incident) || path.members('prover').some(({ name }) => members.includes(name));
 }
 
 /**

@@ -13,6 +13,8 @@ export interface Connection {
 	/** The member that has the connection. */
 	readonly node: string;
 	readonly state: 'ready' | 'connecting' | 'failing' | 'node-down';
+	/** Set with `node-down` if `stop --drain` has stopped the node. */
+	readonly drained?: true;
 	/** The code of the alarm that makes it `failing`. */
 	readonly alarm: string | null;
 }
@@ -34,8 +36,12 @@ export function connectionsOf(members: readonly Member[], listed: readonly Incid
 	const incidents = listed.filter(({ isPaused }) => !isPaused);
 	// An incident's subject is the adapter's name or the full node's URL. But those with `memberCodes` name only the
 	// member, and concern all of its connections of that kind.
-	const stateOf = ({ name: node, state }: Member, subject: string, memberCodes: readonly string[] = []): Connection => {
-		if (state === 'down') return { node, state: 'node-down', alarm: null };
+	const stateOf = (
+		{ name: node, state, profile }: Member,
+		subject: string,
+		memberCodes: readonly string[] = [],
+	): Connection => {
+		if (state === 'down') return { node, state: 'node-down', alarm: null, ...(profile?.draining && { drained: true }) };
 		const incident =
 			incidents.find((one) => one.subject === subject && one.nodes.includes(node)) ??
 			incidents.find((one) => one.subject === node && memberCodes.includes(one.code));

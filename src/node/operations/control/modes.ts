@@ -4,6 +4,8 @@ import type { ActorId } from '../../../domain/ids.ts';
 import { TOOLS } from '../../../domain/program-kinds.ts';
 import { grantedPeers } from '../../base/config/resolve/roles.ts';
 import type { Needs } from '../../base/node-base.ts';
+import { stoppedRoles } from '../../monitoring/alarms/faults.ts';
+import { groupHeadline } from '../../monitoring/alarms/group.ts';
 import { findSoftware, provingOff } from '../../monitoring/observations/miner-software/find-software.ts';
 import { skipsConcerning } from '../../monitoring/observations/miner-software/skips/skipped-stores.ts';
 import { modeRows } from '../../monitoring/standby/explain.ts';
@@ -19,10 +21,14 @@ export function detailedModeRows(
 ): ModeRow[] {
 	const all = members.list();
 	const setups = setupsIn(node.values);
-	const { verdicts } = alerts.report();
+	const { verdicts, incidents } = alerts.report();
+	const memberFaults = incidents.filter((one) => stoppedRoles(one) !== undefined && one.component !== 'link');
 	return modeRows({ ...node, members, health, modes }).map((row): ModeRow => {
 		const id = actorIdOfAddress(row.miner);
 		const { senderRefused, rescue } = verdicts.find(({ miner }) => miner === row.miner) ?? {};
+		const proverFaults = memberFaults.filter(
+			({ stops, slows }) => stops?.includes(row.miner) && slows?.includes(row.miner),
+		);
 		const software = findSoftware(all, setups, id);
 		const off = provingOff(software);
 		const sendsBatches = software.program.partitionsPerMessage > 1;
@@ -30,6 +36,7 @@ export function detailedModeRows(
 			...row,
 			...(grantedPeers(node.roster().peers, 'chain', id).length === 0 && { lacksChainNode: true }),
 			...(senderRefused && { senderRefused }),
+			...(proverFaults[0] && { proverFault: `${groupHeadline(proverFaults[0], proverFaults)}.` }),
 			...(rescue && { needsRescue: true }),
 			...(skipsConcerning(node.values, members, id).length > 0 && { hasSkipped: true }),
 			...(sendsBatches && isPartlySent(node, health, id) && { isPartlySent: true }),

@@ -4,7 +4,7 @@ import { countOf } from '../../../text/format.ts';
 import { minersText } from '../../../text/lists.ts';
 import { groupsOf, leadOf, severityOf } from '../../monitoring/alarms/group.ts';
 import { headline, type Incident } from '../../monitoring/alarms/incident.ts';
-import { jointRescueAdvice, type Verdict } from '../../monitoring/verdict/api.ts';
+import { isAboutPastLoss, jointRescueAdvice, type Verdict } from '../../monitoring/verdict/api.ts';
 
 export interface Banner {
 	readonly level: 'ok' | 'warning' | 'critical' | 'unknown';
@@ -14,6 +14,7 @@ export interface Banner {
 	readonly powerBytes?: number;
 	/** The least time that one of them has left for a repair. */
 	readonly leftMs?: number;
+	readonly leftFor?: string;
 	/** The id of the incident that `reason` describes, if the most pressing one may be another. */
 	readonly incident?: string | undefined;
 }
@@ -50,7 +51,7 @@ export function bannerOf(all: readonly Verdict[], incidents: readonly Incident[]
 		const cause = all.length > 1 ? fleetReason(urgent, worst) : urgent.reason;
 		const reason = [cause, jointRescueAdvice(worst) ?? []].flat().join(' ');
 		const level = atRisk.length > 0 ? 'critical' : 'unknown';
-		return { ...banner(level, reason), ...stakesOf(worst), incident: urgent.causes[0] };
+		return { ...banner(level, reason), ...stakesOf(worst, urgent), incident: urgent.causes[0] };
 	}
 	const [first] = verdicts;
 	if (first === undefined) return { level: 'unknown', title: 'Nothing to prove', reason: 'No miner has live sectors.' };
@@ -82,8 +83,13 @@ function fleetReason({ reason }: Verdict, verdicts: readonly Verdict[]): string 
 	return `${reason} This affects ${names(same)}.${rest}`;
 }
 
-function stakesOf(verdicts: readonly Verdict[]): Pick<Banner, 'powerBytes' | 'leftMs'> {
+/** What the time left is for. */
+export function leftFor(verdict: Verdict): string {
+	return isAboutPastLoss(verdict) ? 'to declare a recovery' : 'to repair it';
+}
+
+function stakesOf(verdicts: readonly Verdict[], urgent: Verdict): Pick<Banner, 'powerBytes' | 'leftMs' | 'leftFor'> {
 	const powerBytes = verdicts.reduce((sum, one) => sum + (one.powerBytes ?? 0), 0);
-	const leftMs = Math.min(...verdicts.flatMap((one) => one.leftMs ?? []));
-	return { ...(powerBytes > 0 && { powerBytes }), ...(leftMs < Infinity && { leftMs }) };
+	const { leftMs } = urgent;
+	return { ...(powerBytes > 0 && { powerBytes }), ...(leftMs !== null && { leftMs, leftFor: leftFor(urgent) }) };
 }

@@ -4,11 +4,16 @@
  */
 
 import { limits } from '../../../domain/limits.ts';
-import { isLossEvent } from '../../monitoring/alarms/faults.ts';
-import { fixOf, type Group, groupsOf, leadOf, severityOf } from '../../monitoring/alarms/group.ts';
+import { heldText } from '../../../text/phases.ts';
+import { fixOf, type Group, groupsOf, leadOf, separateFaults, severityOf } from '../../monitoring/alarms/group.ts';
 import { headline, type Incident } from '../../monitoring/alarms/incident.ts';
 import type { AlertsReport } from '../../monitoring/notifications/alerts.ts';
-import { consequenceGroups, consequenceText, omittedLines } from '../../monitoring/notifications/notification.ts';
+import {
+	consequenceGroups,
+	consequenceText,
+	omittedLines,
+	unnamedIn,
+} from '../../monitoring/notifications/notification.ts';
 import { type HistoryRow, shownSkips } from '../../monitoring/observations/history/row.ts';
 import type { Member } from '../../monitoring/observations/members/members.ts';
 import type { NodeRow } from '../../monitoring/observations/members/report.ts';
@@ -22,7 +27,7 @@ import { type ModeText, modeText } from '../../proving/modes/mode-text.ts';
 import type { ClaimRow, ClaimsReport } from '../control/api.ts';
 import { type Connections, connectionsOf } from '../control/connections.ts';
 import type { MinerFunds } from '../control/miner-metrics.ts';
-import { type Banner, bannerOf } from './banner.ts';
+import { type Banner, bannerOf, leftFor } from './banner.ts';
 
 /** Storage paths in a snapshot. The page loads the others when you ask for them. */
 const DASHBOARD_PATHS = 8;
@@ -56,6 +61,8 @@ export interface PartitionBar
 	readonly isSilent: boolean;
 	readonly permille: number;
 	readonly skipped: number;
+	/** Why its proof is held back, and until when. */
+	readonly held: string | null;
 }
 
 /** One row of the alarm list. It stands for a group of incidents: a cause and the consequences that it explains. */
@@ -63,6 +70,8 @@ export interface Fault extends Incident {
 	readonly title: string;
 	readonly consequences: number;
 	readonly consequenceLines: readonly string[];
+	/** The faults that began with it, and need a repair of their own. */
+	readonly separate: readonly (Pick<Incident, 'severity' | 'detail' | 'fix'> & { readonly title: string })[];
 }
 
 /** The deadline of a miner that needs a proof next. */
@@ -83,7 +92,10 @@ export interface Snapshot
 	/** Set if no new epoch has arrived for a while. All that comes from the chain is then this old. */
 	readonly chainAgeMs: number | null;
 	readonly verdict: Banner;
-	readonly verdicts: readonly (Omit<Verdict, 'causes' | 'warnings'> & { readonly alarms: number })[];
+	readonly verdicts: readonly (Omit<Verdict, 'causes' | 'warnings'> & {
+		readonly alarms: number;
+		readonly leftFor: string;
+	})[];
 	readonly modes: readonly (ModeText & Pick<ModeRow, 'miner' | 'sender'>)[];
 	readonly incidents: readonly Fault[];
 	/** Says which alarms exceed the limits. */
@@ -120,11 +132,12 @@ export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
 		wallMs,
 		chainAgeMs,
 		verdict: banner,
-		verdicts: verdicts.map(({ causes, warnings, ...verdict }) => {
+		verdicts: verdicts.map((whole) => {
+			const { causes, warnings, ...verdict } = whole;
 			const ids = new Set([...causes, ...warnings]);
 			const concerns = ({ id }: Incident): boolean => ids.has(id);
 			const related = groups.filter((group) => concerns(group.cause) || group.consequences.some(concerns));
-			return { ...verdict, alarms: related.length };
+			return { ...verdict, alarms: related.length, leftFor: leftFor(whole) };
 		}),
 		funds,
 		incidents: groups.map(faultOf),
@@ -149,16 +162,19 @@ export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
 
 function faultOf(group: Group): Fault {
 	const lead = leadOf(group);
-	// `lead` stands for the group. If several members are down together, its title names them all, so they are not listed
-	// again as consequences.
-	const listed = group.consequences.filter(
-		(one) => lead.title === undefined || one.code !== lead.code || isLossEvent(one),
-	);
+	const separate = separateFaults(group);
+	const listed = unnamedIn(lead, group.consequences, separate);
 	return {
 		...lead,
 		title: headline(lead),
 		severity: severityOf(group),
 		fix: fixOf(group),
+		separate: separate.map((one) => ({
+			title: headline(one),
+			severity: one.severity,
+			detail: one.detail,
+			fix: one.fix,
+		})),
 		consequences: listed.length,
 		consequenceLines: consequenceGroups(listed).map(consequenceText),
 	};
@@ -195,5 +211,6 @@ function barOf(row: ClaimRow, { claims, takeovers, recorded }: Reports): Partiti
 		isSilent: result === null && (holder?.silentMs ?? 0) > limits.leaseMs,
 		permille: holder?.permille ?? 0,
 		skipped: (past === undefined ? result?.skipped : shownSkips(past)) ?? 0,
+		held: heldText(result) ?? null,
 	};
 }

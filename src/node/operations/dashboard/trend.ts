@@ -26,7 +26,7 @@ export interface TrendPoint {
 	readonly worst: Window;
 }
 
-export interface Trend extends Pick<HistoryReport, 'totals' | 'skippedSectors'> {
+export interface Trend extends Pick<HistoryReport, 'totals' | 'skippedSectors' | 'disputed'> {
 	readonly feeFil: number;
 	readonly points: readonly TrendPoint[];
 	/** The newest of the `troubleCount` deadlines with a miss or skips, newest first. */

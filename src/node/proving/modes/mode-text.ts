@@ -19,16 +19,17 @@ export interface ModeText {
 	readonly text: string;
 }
 
-export function modeText(row: ModeRow): ModeText {
-	const { mode, senderRefused, borrowed, provingOff } = row;
+/** `GET /modes` sets `proverFault` while no prover works for the miner. */
+export function modeText(row: ModeRow & { readonly proverFault?: string }): ModeText {
+	const { mode, senderRefused, proverFault, provingOff } = row;
 	if (row.known === false)
 		return { name: 'not known yet', text: 'This node sends nothing until it has synced with a peer.' };
 	if (row.lacksChainNode)
 		return { name: mode, note: 'which has no effect without a chain node', text: 'The mesh proves only on request.' };
-	if (senderRefused !== undefined && !sendsNothing(mode)) {
-		const next = borrowed ? '' : ' In an emergency, set the mode again with --borrow, which needs a working full node.';
-		const text = senderRefused.replace(/\.?$/, '.') + next;
-		return { name: mode, note: 'but the mesh cannot send now', needsAction: true, text };
+	const obstacle = senderRefused ?? proverFault;
+	if (obstacle !== undefined && !sendsNothing(mode)) {
+		const note = `but the mesh cannot ${senderRefused === undefined ? 'prove' : 'send'} now`;
+		return { name: mode, note, needsAction: true, text: obstacle };
 	}
 	const usual = sendsNothing(mode) ? passiveText(row) : sendingText(row);
 	if (provingOff === undefined || mode === 'active') return usual;

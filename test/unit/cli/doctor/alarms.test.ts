@@ -33,9 +33,9 @@ const down = (node, more) => ({
 });
 
 test('members that are down together are one finding, with the severity of their notification', () => {
-	const meshAlarms = [down('s10'), down('s2', { causedBy: 's10', severity: 'critical' })];
+	const meshAlarms = [down('s10'), down('s2', { groupedWith: 's10', severity: 'critical' })];
 	const [finding, ...others] = checkAlarms({ running: { status: { meshAlarms } } });
-	assert.partialDeepStrictEqual(finding, { status: 'fail', fix: 'Check the site.', incident: 's10' });
+	assert.partialDeepStrictEqual(finding, { status: 'fail', fix: 'Check the site.', incident: 's2' });
 	assert.match(finding.message, /at the site east: s2, s10 \[member-down\]$/);
 	assert.deepEqual(others, []);
 });

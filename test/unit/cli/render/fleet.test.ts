@@ -7,6 +7,7 @@ import { requireMiners } from '../../../../src/cli/render/fleet.ts';
 import { renderPlan } from '../../../../src/cli/render/plan.ts';
 import { renderFleetCoverage } from '../../../../src/cli/render/sectors.ts';
 import { renderStatus } from '../../../../src/cli/render/status.ts';
+import { groupIdOf } from '../../../../src/node/monitoring/alarms/incident.ts';
 import { notificationText, withVerdicts } from '../../../../src/node/monitoring/notifications/notification.ts';
 import { plan } from '../../../../src/node/monitoring/verdict/planning/plan.ts';
 import { fleetSituation } from '../../../support/fleet-situation.ts';
@@ -19,7 +20,7 @@ const planOf = ({ situation }) => ({ ...plan(situation, {}), verdicts: [] });
 
 function notificationOf(fleet) {
 	const verdicts = fleet.settle();
-	const [incident, ...others] = fleet.situation.incidents.filter(({ causedBy }) => causedBy === undefined);
+	const [incident, ...others] = fleet.situation.incidents.filter((one) => groupIdOf(one) === one.id);
 	assert.deepEqual(others, []);
 	const consequences = fleet.situation.incidents.filter((one) => one !== incident);
 	return notificationText(withVerdicts({ status: 'firing', incident, consequences }, { verdicts, stakesOf() {} }));
@@ -71,7 +72,7 @@ test('a lost shared disk is stated once, with one fix, in at most 40 lines', () 
 		assert.equal(count(status, line), 1);
 	const notification = notificationOf(fleet);
 	atMost(11, notification);
-	assert.match(notification, new RegExp(`^${ALL} are at risk: 4.44 PiB of power`, 'm'));
+	assert.match(notification, new RegExp(`^${ALL} are at risk: 480 TiB of power`, 'm'));
 	assert.match(notification, new RegExp(`^Also: Sectors cannot be proven: ${ALL} \\(15360 sectors\\)$`, 'm'));
 	const { summaries } = fleet.situation;
 	const sectors = renderFleetCoverage(summaries);
@@ -115,7 +116,8 @@ test('the fix of equal alarms names every miner, or says where the others are', 
 	}
 	for (const text of [notificationOf(unproven), renderStatus(unproven.status(), 0)])
 		assert.ok(text.includes('`poster-node check --miner all --deadline 3`'), text);
-	assert.match(notificationOf(poor), /Afterwards, check 39 similar alarms with `poster-node alerts show --all`/);
+	assert.equal(count(notificationOf(poor), /^Its fix: .*lotus send/), 4);
+	assert.match(notificationOf(poor), /Afterwards, check 35 similar alarms with `poster-node alerts show --all`/);
 	const all = renderIncidents(poor.situation.incidents, 0, { all: true }).join('\n');
 	for (const miner of MINERS) assert.ok(all.includes(`lotus send f3sender-of-${miner} 1`), miner);
 });

@@ -47,7 +47,7 @@ test('the claims table shows holder, progress, time left and wait reason', () =>
 		'abababab  f01000             7          2     2349  prover-2 +1  proving         62%     20m00s  another prover has it',
 		'abababab  f01000             7          3        1  prover-2     proven         100%      1m00s  -',
 		'abababab  f01000             7          4     2349  prover-2     included       100%     20m00s  -',
-		'abababab  f01000             7          5     2349  -            missed            -     closed  deadline is closed',
+		'abababab  f01000             7          5     2349  -            closed            -     closed  deadline is closed',
 		'abababab  f01000 dry        31          0     2349  -            waiting           -      1h40m  no time left for a proof',
 		'',
 		'Waiting (no time left for a proof). Add a faster prover. `poster-node plan` shows what fits.',

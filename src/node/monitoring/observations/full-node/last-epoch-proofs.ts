@@ -18,13 +18,13 @@ import type { Needs } from '../../../base/node-base.ts';
 import { readClosedDeadline } from '../../../proving/chain/closed-deadline.ts';
 import type { ChainFollower } from '../../../proving/chain/follower.ts';
 
-/** Returns a function that says whether a partition's proof has landed in that way. */
+/** Returns a function that says whether a partition that has just closed has a proof. Undefined until the chain shows it. */
 export function watchLastEpochProofs(
 	{ core, tasks }: Needs<'core' | 'tasks'>,
 	{ client, follower }: { readonly client: Chain; readonly follower: Pick<ChainFollower, 'head'> },
-): (work: WorkId) => boolean {
-	/** The partitions that the last finished read has found. Each read replaces the set. */
-	let landed = new Set<WorkId>();
+): (work: WorkId) => boolean | undefined {
+	/** The answers of the last finished read. Each read replaces them. */
+	let landed = new Map<WorkId, boolean | undefined>();
 	/** The head of the last read, so that no head is read twice. */
 	let lastHead: TipSet | undefined;
 	tasks.onChange('last-epoch-proofs', limits.operationsPollMs, async () => {
@@ -37,17 +37,16 @@ export function watchLastEpochProofs(
 			.partitions()
 			.map(({ item }) => item)
 			.filter(isUndecided);
-		const found = new Set<WorkId>();
+		const found = new Map<WorkId, boolean | undefined>();
 		for (const items of Map.groupBy(undecided, ({ key }) => key).values()) {
 			const closed = await readClosedDeadline(client, items[0] as WorkItem, head).catch(expected);
 			for (const { id, partition } of items) {
 				// A failed read keeps the last answer.
-				const hasLanded = closed instanceof Error ? landed.has(id) : closed.posted.has(partition);
-				if (hasLanded) found.add(id);
+				found.set(id, closed instanceof Error ? landed.get(id) : closed.posted.has(partition));
 			}
 		}
 		landed = found;
 		if (undecided.length > 0) tasks.changed();
 	});
-	return (work) => landed.has(work);
+	return (work) => landed.get(work);
 }

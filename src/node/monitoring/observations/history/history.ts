@@ -36,6 +36,12 @@ export class History extends Table<HistoryRow> {
 		const totals = { proven: 0, missed: 0, posted: 0, landed: 0 };
 		for (const { outcome } of rows) totals[outcome]++;
 		const skippedSectors = rows.reduce((sum, row) => sum + skipsOnChain(row), 0);
-		return { totals, skippedSectors, rows: rows.slice(Math.max(0, rows.length - limit)) };
+		const disputed = rows.filter(({ isDisputed }) => isDisputed).length;
+		return {
+			totals,
+			skippedSectors,
+			...(disputed > 0 && { disputed }),
+			rows: rows.slice(Math.max(0, rows.length - limit)),
+		};
 	}
 }

@@ -1,15 +1,14 @@
 /**
- * Says why a partition was missed, or why its proof skipped sectors, from the incidents of that time.
+ * Says why a partition was missed, or why its proof skipped sectors. It repeats what the alarms of that deadline knew
+ * while it was open, and never blames a fault only because it was open at the same time.
  *
- * Invariant: every loss gets a text. If no incident explains the loss, the text says what the mesh has seen of it.
+ * Invariant: every loss gets a text. If no cause is known, the text says what the mesh has seen.
  *
- * Example: both provers are down from the challenge to the close. `deadline-at-risk` has `member-down` as its cause, so
- * the text names each member that was down then.
+ * Example: both provers are down from the challenge to the close. The journal has stored them as the causes of
+ * `deadline-at-risk`, so the text names both, and not the spare storage node that was down too.
  */
 import { rowOf } from '../../../../domain/alarms.ts';
 import { epochsToClose } from '../../../../domain/chain-timing.ts';
-import { limits } from '../../../../domain/limits.ts';
-import type { Component } from '../../../../domain/path.ts';
 import { NODE_STOPPED, type PastEvent } from './past-event.ts';
 import type { HistoryRow } from './row.ts';
 
@@ -45,49 +44,67 @@ export function eventsAround(row: HistoryRow, time: DeadlineTime, events: readon
 		.sort((a, b) => a.wallMs - b.wallMs);
 }
 
+/** What the row's miner depends on to see a deadline. */
+export interface Watchers {
+	/** The names of its chain nodes. */
+	readonly chainNodes: readonly string[];
+	/** The mesh sends the proofs, and cannot do that without a chain node. */
+	readonly isSending: boolean;
+}
+
 /** `all` are the ended and the open events. */
-export function lossCause(row: HistoryRow, time: DeadlineTime, all: readonly PastEvent[]): string {
+export function lossCause(row: HistoryRow, time: DeadlineTime, all: readonly PastEvent[], watchers: Watchers): string {
 	const events = eventsAround(row, time, all);
-	return row.outcome === 'missed' ? missCause(row, time, events) : skipCause(row, time, events);
+	return row.outcome === 'missed' ? missCause(row, time, events, watchers) : skipCause(row, events);
 }
 
-function missCause(row: HistoryRow, time: DeadlineTime, events: readonly PastEvent[]): string {
-	const own = events.filter((event) => event.kind === 'incident' && namedDeadline(event) !== undefined);
-	const blamed = own.flatMap((effect) => causesOf(effect, events, time)).filter(({ code }) => !isAboutMiss(code));
-	if (blamed.length > 0) return sentences(row, blamed);
-	const spansClose = ({ wallMs, endWallMs }: PastEvent): boolean =>
-		wallMs < time.closeMs - time.epochMs && endWallMs >= time.closeMs;
-	const lastWarning = own.findLast((event) => event.code === 'deadline-at-risk' && spansClose(event));
-	// Without that warning, no chain node saw the deadline close. What kept it from that counts, even as a warning.
-	const isUnseen = lastWarning === undefined;
-	const blinds = (event: PastEvent): boolean => isUnseen && ['full-node', 'head'].includes(brokenPart(event) ?? '');
-	// An unavailable path can cause a miss too, but an alarm of that deadline has then blamed it.
-	const faults = faultsIn(events, time, (event) => blinds(event) || (isSerious(event) && brokenPart(event) !== 'path'));
-	if (isUnseen && faults.length > 0) return sentences(row, faults);
-	const seen = lastWarning?.detail?.replace(/^(partition \d+|\d+ partitions): /, '') ?? progressText(row);
-	if (faults.length > 0) return `${seen} At that time: ${sentences(row, faults)}`;
-	return `${seen} The history has no other fault of that time.`;
+function missCause(row: HistoryRow, time: DeadlineTime, events: readonly PastEvent[], watchers: Watchers): string {
+	const own = events.filter(({ code }) => code === 'deadline-at-risk' || code === 'deadline-missed');
+	const warning = own.findLast(
+		({ wallMs, endWallMs }) => wallMs < time.closeMs - time.epochMs && endWallMs >= time.closeMs,
+	);
+	const known = warning
+		? (warning.causeText ?? warning.detail?.replace(/^(partition \d+|\d+ partitions): /, ''))
+		: own.findLast(({ causeText }) => causeText)?.causeText;
+	if (known !== undefined) return known;
+	// No warning lasted until the close, so the chain nodes may not have seen the deadline.
+	const outages = chainOutages(
+		events.filter(({ wallMs }) => wallMs < time.closeMs),
+		watchers.chainNodes,
+	);
+	if (outages.length === 0) return progressText(row);
+	const text = outages.map(({ summary }) => `${summary}.`).join(' ');
+	return watchers.isSending ? text : `No proof was on chain, and the mesh did not see why. ${text}`;
 }
 
-function skipCause(row: HistoryRow, time: DeadlineTime, events: readonly PastEvent[]): string {
-	const risks = events.filter(({ code }) => code === 'sectors-at-risk');
-	const ofDeadline = risks.filter(({ deadlines }) => deadlines?.includes(row.deadline) ?? false);
-	// The alarm about the miner software's skips is raised afterwards, and so warns of the next deadline.
-	const challengeMs = time.closeMs - epochsToClose(0) * time.epochMs;
-	const effects = ofDeadline.length > 0 ? ofDeadline : risks.filter(({ wallMs }) => wallMs >= challengeMs);
-	const blamed = effects.flatMap((effect) => {
-		const causes = causesOf(effect, events, time);
-		return causes.length > 0 ? causes : effect;
+function chainOutages(events: readonly PastEvent[], chainNodes: readonly string[]): PastEvent[] {
+	return chainNodes.flatMap((name) => {
+		const down = events.find(({ code, summary }) => code === 'member-down' && summary.endsWith(`: ${name}`));
+		const own = events.filter(({ nodes }) => nodes.includes(name));
+		return down ?? own.find(({ kind }) => kind === NODE_STOPPED) ?? own.find(hidesChain) ?? [];
 	});
-	if (blamed.length > 0) return sentences(row, blamed);
-	const seen =
-		row.outcome === 'posted' ? 'A proof from outside the mesh skipped them.' : 'The mesh could not read them.';
-	const faults = faultsIn(events, time, isSerious);
-	if (faults.length > 0) return `${seen} At that time: ${sentences(row, faults)}`;
-	return `${seen} The history has no fault of that time. \`poster-node check --miner ${row.miner} --deadline ${row.deadline} --faulty\` tests their files.`;
 }
 
-const isAboutMiss = (code: string | undefined): boolean => code === 'deadline-at-risk' || code === 'deadline-missed';
+function hidesChain({ code = '' }: PastEvent): boolean {
+	const { breaks = false, component } = rowOf({ code }) ?? {};
+	return breaks && (component === 'full-node' || component === 'head' || component === 'token');
+}
+
+function skipCause({ miner, deadline, outcome }: HistoryRow, events: readonly PastEvent[]): string {
+	const risks = events.filter(({ code }) => code === 'sectors-at-risk');
+	// The alarm about the miner software's skips is raised afterwards, and so warns of the next deadline.
+	const ofSoftware = risks.filter(({ summary }) => summary.endsWith('(miner software)'));
+	const unreadable = risks.filter((one) => !ofSoftware.includes(one) && one.deadlines?.includes(deadline));
+	// If only the prover could not fetch the sectors, the alarms about its proof know why.
+	const unfetched = events.filter((one) => one.causeText && namedDeadline(one) !== undefined);
+	const blamed = [unreadable, outcome === 'posted' ? ofSoftware : unfetched].find(({ length }) => length > 0);
+	// An event keeps only its last detail, which may describe the sectors of a later deadline.
+	const textOf = ({ summary, detail, deadlines, causeText }: PastEvent): string =>
+		causeText ?? (detail !== undefined && deadlines?.at(-1) === deadline ? `${summary}. ${detail}` : `${summary}.`);
+	if (blamed !== undefined) return [...new Set(blamed.map(textOf))].join(' ');
+	const seen = outcome === 'posted' ? 'A proof from outside the mesh skipped them.' : 'The mesh could not read them.';
+	return `${seen} No alarm says why. \`poster-node check --miner ${miner} --deadline ${deadline} --faulty\` tests their files.`;
+}
 
 /** The deadline in the subject of an alarm about a partition, such as "f01000 deadline 7". */
 function namedDeadline({ summary }: PastEvent): number | undefined {
@@ -95,53 +112,9 @@ function namedDeadline({ summary }: PastEvent): number | undefined {
 	return index === undefined ? undefined : Number(index);
 }
 
-/** An event has only the code of its cause. The events with that code that were open when it began name the culprit. */
-function causesOf(effect: PastEvent, events: readonly PastEvent[], { closeMs, epochMs }: DeadlineTime): PastEvent[] {
-	// A cause can be noticed a little later than its effect. A late deadline can get a further cause until its close.
-	const latestMs = Math.max(
-		effect.wallMs + limits.confirmationEpochs * epochMs,
-		isAboutMiss(effect.code) ? closeMs : 0,
-	);
-	const causes = events
-		.filter(({ code, cause }) => code !== undefined && code === effect.cause && cause === undefined)
-		.filter(({ wallMs, endWallMs }) => wallMs <= latestMs && endWallMs >= effect.wallMs);
-	const critical = causes.filter(({ severity }) => severity === 'critical');
-	return critical.length > 0 ? critical : causes;
-}
-
-/** The component that the event has broken. A lack of capacity only predicts a miss, so it breaks none. */
-function brokenPart({ code = '' }: PastEvent): Component | undefined {
-	const { breaks, component } = rowOf({ code }) ?? {};
-	return component && component !== 'capacity' && (breaks || component === 'message') ? component : undefined;
-}
-
-const isSerious = (event: PastEvent): boolean => event.severity === 'critical' && brokenPart(event) !== undefined;
-
-/** The faults that began before the close, without their consequences, and the stops of chain nodes. */
-function faultsIn(
-	events: readonly PastEvent[],
-	time: DeadlineTime,
-	isFault: (event: PastEvent) => boolean,
-): PastEvent[] {
-	const inTime = events.filter(({ wallMs }) => wallMs < time.closeMs);
-	const faults = inTime.filter(isFault);
-	const roots = faults.filter(({ cause }) => !faults.some(({ code }) => code === cause));
-	// If other members were running, their alarm has the stop already.
-	const isReported = ({ nodes: [name] }: PastEvent): boolean =>
-		roots.some(({ code, summary }) => code === 'member-down' && summary.endsWith(`: ${name}`));
-	return [...inTime.filter((event) => event.kind === NODE_STOPPED && !isReported(event)), ...roots];
-}
-
 function progressText({ prover, message }: HistoryRow): string {
 	if (prover === null) return 'No proof was on chain, and the mesh had made none.';
 	return message === null
 		? 'No proof was on chain. The mesh had one, but sent none.'
 		: "The mesh's message did not land.";
-}
-
-/** An event keeps only its last detail, which may describe the sectors of a later deadline. */
-function sentences(row: HistoryRow, events: readonly PastEvent[]): string {
-	const textOf = ({ summary, detail, deadlines }: PastEvent): string =>
-		detail !== undefined && deadlines?.at(-1) === row.deadline ? `${summary}. ${detail}` : `${summary}.`;
-	return [...new Set(events.map(textOf))].join(' ');
 }

@@ -7,8 +7,9 @@
  * Example: the node stops just after it has recorded a miss. After the start it reads all rows again, finds that one,
  * and explains it from the stored incidents.
  */
-import { minerAddress } from '../../../../codec/chain/address.ts';
-import { minerIds } from '../../../../domain/roster.ts';
+import { actorIdOfAddress, minerAddress } from '../../../../codec/chain/address.ts';
+import { sendsNothing } from '../../../../domain/mode.ts';
+import { isGranted, minerIds } from '../../../../domain/roster.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import type { Health, MinerState } from '../sectors/api.ts';
 import type { History } from './history.ts';
@@ -55,8 +56,12 @@ export class LossNotes {
 			this.#foundMs.delete(key);
 			const row = history.get(key);
 			events ??= history.events.all();
-			if (row !== undefined && lacksCause(row))
-				history.add(HistoryRow.parse({ ...row, cause: lossCause(row, timeOf(row, now), events) }));
+			if (row === undefined || !lacksCause(row)) continue;
+			const miner = actorIdOfAddress(row.miner);
+			const chainNodes = roster().peers.flatMap((peer) => (isGranted(peer, 'chain', miner) ? peer.name : []));
+			const isSending = !sendsNothing(core.chainView(miner)?.mode?.mode);
+			const cause = lossCause(row, timeOf(row, now), events, { chainNodes, isSending });
+			history.add(HistoryRow.parse({ ...row, cause }));
 		}
 	}
 

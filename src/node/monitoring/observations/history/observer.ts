@@ -18,7 +18,7 @@ import type { Clock } from '../../../../ports/clock.ts';
 import type { ControlEvent } from '../../../base/runtime/event-hub.ts';
 import type { StepMs } from '../../../base/runtime/step-times.ts';
 import type { History } from './history.ts';
-import { type HistoryRow, rowKey } from './row.ts';
+import { type HistoryRow, marginOf, rowKey } from './row.ts';
 
 /** Facts that the core reports once and does not keep. */
 interface Notes {
@@ -26,13 +26,10 @@ interface Notes {
 	receipt?: { readonly cid: string; readonly gasUsed: number; readonly fee: string | null };
 	/** When this node first stored a new proof of the partition, by `Clock.now`. */
 	provenAt?: number;
-	/** About when a proof was included, by `Clock.now`. Set only if this node saw the partition go from due to posted. */
-	landedAt?: number;
-	/**
-	 * The epoch since which the local full node shows the partition as posted. Null while it shows it as due, and
-	 * undefined until it has shown either.
-	 */
-	postedEpoch?: number | null;
+	/** The last epoch in which the local full node showed the partition as due. */
+	dueEpoch?: number;
+	/** Since when it shows the partition as posted, as an epoch and by `Clock.now`. */
+	posted?: { readonly epoch: number; readonly at: number } | undefined;
 }
 
 export class OutcomeObserver {
@@ -75,10 +72,10 @@ export class OutcomeObserver {
 		if (head === null) return;
 		for (const partition of this.#core.partitions()) {
 			const notes = this.#notesOf(partition);
-			if (partition.posted) {
-				if (notes.postedEpoch === null) notes.landedAt = head.at - this.#core.longEpochMs();
-				notes.postedEpoch ??= head.epoch;
-			} else if (partition.localView === 'agrees') notes.postedEpoch = null;
+			const epoch = this.#core.chainView(partition.item.miner)?.epoch ?? head.epoch;
+			if (partition.posted) notes.posted ??= { epoch, at: head.at };
+			else if (partition.localView === 'agrees' && epoch < partition.item.close)
+				Object.assign(notes, { dueEpoch: epoch, posted: undefined });
 		}
 	}
 
@@ -117,6 +114,17 @@ export class OutcomeObserver {
 		return this.#notes.getOrInsert(partition, {});
 	}
 
+	/**
+	 * A full node may find no receipt for our message. The proof is still ours if it showed together with the use of our
+	 * nonce, unless the miner software is meant to send too, or has the same key.
+	 */
+	#isOwnProof(partition: PartitionView, { message, isUnsent }: Outcome): boolean {
+		const { mode = { mode: 'active' } } = this.#core.chainView(partition.item.miner) ?? {};
+		if (isUnsent || mode.mode !== 'active' || ('borrowed' in mode && mode.borrowed)) return false;
+		// A nonce shows as used one epoch before the state shows the proof.
+		return Math.abs((message?.passedEpoch ?? Infinity) - (this.#notesOf(partition).posted?.epoch ?? 0)) <= 1;
+	}
+
 	#rowOf(partition: PartitionView): HistoryRow | null {
 		const core = this.#core;
 		const { item } = partition;
@@ -126,8 +134,9 @@ export class OutcomeObserver {
 		const epochMs = core.longEpochMs();
 		const current = core.outcomeOf(partition);
 		const notes = this.#notesOf(partition);
-		const postedEpochs = epoch - (notes.postedEpoch ?? epoch);
-		const outcome = settledOutcome(current, epoch - item.close, postedEpochs);
+		const postedEpochs = epoch - (notes.posted?.epoch ?? epoch);
+		const settled = settledOutcome(current, epoch - item.close, postedEpochs);
+		const outcome = settled === 'posted' && this.#isOwnProof(partition, current) ? 'landed' : settled;
 		if (outcome === null) return null;
 		const { result } = current;
 		const confirmedMessage = outcome === 'landed' ? current.message : null;
@@ -135,7 +144,7 @@ export class OutcomeObserver {
 		const message = outcome === 'missed' ? current.message : confirmedMessage;
 		const receipt = notes.receipt?.cid === confirmedMessage?.cid ? notes.receipt : undefined;
 		const isSoftwareProof = outcome === 'posted' && current.isUnsent;
-		const includedAt = isSoftwareProof ? seenIncludedAt(notes, item.close) : (confirmedMessage?.includedAt ?? null);
+		const includedAt = confirmedMessage?.includedAt ?? (settled === 'posted' ? seenIncludedAt(notes) : null);
 		const stored = this.#storedRow(partition);
 		return {
 			work: item.id,
@@ -153,29 +162,25 @@ export class OutcomeObserver {
 			signer: message?.signer ? this.#nameOf(message.signer) : null,
 			proveMs: result && Math.round(result.proveMs),
 			stepMs: null,
-			message: message?.cid ?? null,
-			includedAt,
+			// Without a receipt, it is unknown which version of a replaced message has landed.
+			message: outcome === 'landed' && !message?.confirmed ? null : (message?.cid ?? null),
 			gasUsed: receipt?.gasUsed ?? null,
 			fee: receipt?.fee ?? null,
 			...marginOf(item.close, includedAt, epochMs),
-			leadMs: isSoftwareProof ? leadOf(notes) : null,
+			leadMs: isSoftwareProof ? leadOf(notes, includedAt ?? stored?.includedAt ?? null, epochMs) : null,
 		};
 	}
 }
 
-/** The latest epoch at which the miner software's proof can have landed. Null unless this node saw it appear. */
-function seenIncludedAt({ landedAt, postedEpoch }: Notes, close: number): number | null {
-	return landedAt === undefined || postedEpoch == null ? null : Math.min(postedEpoch, close) - 1;
+/** Null unless this node saw the proof appear from one epoch to the next. skips/posted-skips.ts then asks the chain. */
+function seenIncludedAt({ dueEpoch, posted }: Notes): number | null {
+	return dueEpoch !== undefined && posted?.epoch === dueEpoch + 1 ? dueEpoch : null;
 }
 
 /** How long the mesh's proof had been ready when the miner software's proof landed. Negative if the mesh was later. */
-function leadOf({ provenAt, landedAt }: Notes): number | null {
-	return provenAt === undefined || landedAt === undefined ? null : landedAt - provenAt;
-}
-
-function marginOf(close: number, at: number | null, epochMs: number): Pick<HistoryRow, 'marginEpochs' | 'marginMs'> {
-	if (at === null) return { marginEpochs: null, marginMs: null };
-	return { marginEpochs: close - at, marginMs: (close - at) * epochMs };
+function leadOf({ provenAt, posted }: Notes, includedAt: number | null, epochMs: number): number | null {
+	if (provenAt === undefined || posted === undefined || includedAt === null) return null;
+	return posted.at - (posted.epoch - includedAt) * epochMs - provenAt;
 }
 
 /**

@@ -28,5 +28,9 @@ export const PastEvent = z.object({
 	/** For an incident that threatened particular deadlines: their indexes, and what it said about the last of them. */
 	deadlines: z.array(z.number()).max(MOST_DEADLINES).optional(),
 	detail: text.optional(),
+	/** The faults that explained it, as whole sentences. */
+	causeText: text.optional(),
+	/** Set once its deadline has closed. Its texts are then final. */
+	isClosed: z.boolean().optional(),
 });
 export type PastEvent = Readonly<z.infer<typeof PastEvent>>;

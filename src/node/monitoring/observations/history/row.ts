@@ -79,6 +79,8 @@ export interface HistoryReport {
 	readonly totals: Readonly<Record<HistoryRow['outcome'], number>>;
 	/** The sectors that the proofs on chain have skipped, regardless of the limit. Absent before release 0.16. */
 	readonly skippedSectors?: number;
+	/** The partitions among `posted` and `landed` whose proof has lost a dispute. Absent if there are none. */
+	readonly disputed?: number;
 	/** Oldest first. */
 	readonly rows: readonly HistoryRow[];
 	/** Oldest first. Only `GET /history` has them. */
@@ -115,6 +117,13 @@ export function mergeRows(known: HistoryRow, other: HistoryRow): HistoryRow {
 	const wallMs = Math.min(known.wallMs, other.wallMs);
 	if (added.length === 0 && wallMs === winner.wallMs) return winner;
 	return { ...winner, ...Object.fromEntries(added), wallMs };
+}
+
+type Margin = Pick<HistoryRow, 'includedAt' | 'marginEpochs' | 'marginMs'>;
+
+export function marginOf(close: number, includedAt: number | null, epochMs: number): Margin {
+	if (includedAt === null) return { includedAt, marginEpochs: null, marginMs: null };
+	return { includedAt, marginEpochs: close - includedAt, marginMs: (close - includedAt) * epochMs };
 }
 
 /** The time to fetch and check the partition's vanilla proofs. */

@@ -57,7 +57,7 @@ export function watchMinerSoftware(
 		for (const state of miners.flatMap((miner) => observers.health.state(miner) ?? [])) {
 			// A failed read is repeated at the next head.
 			void tasks.run(`callers/skips/${minerAddress(state.miner)}`, async () => {
-				await addPostedSkips({ chain: chain.client, history: observers.history }, state).catch(expected);
+				await addPostedSkips(sources, state, core.longEpochMs()).catch(expected);
 			});
 		}
 		recoveries.updateAlarms(notActive);

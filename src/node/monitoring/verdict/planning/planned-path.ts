@@ -13,7 +13,7 @@ import type { ActorId } from '../../../../domain/ids.ts';
 import type { Role } from '../../../../domain/roster.ts';
 import { endingOf, stoppedRoles } from '../../alarms/faults.ts';
 import { groupHeadline } from '../../alarms/group.ts';
-import type { Incident } from '../../alarms/incident.ts';
+import { groupIdOf, type Incident } from '../../alarms/incident.ts';
 import type { Member } from '../../observations/members/members.ts';
 import type { Profile } from '../../observations/members/profile.ts';
 import { type ProvingSoftware, startEpochsOf } from '../../observations/miner-software/find-software.ts';
@@ -157,6 +157,6 @@ function isBroken(check: Check): boolean {
 export function seriousAlarms(incidents: readonly Incident[]): readonly string[] {
 	return incidents
 		.filter((one) => one.severity === 'critical' || (one.code !== 'member-down' && stoppedRoles(one) !== undefined))
-		.filter((one) => one.code !== 'plan-does-not-fit' && one.causedBy === undefined && endingOf(one) !== 'event')
+		.filter((one) => one.code !== 'plan-does-not-fit' && groupIdOf(one) === one.id && endingOf(one) !== 'event')
 		.map((cause) => groupHeadline(cause, incidents));
 }

@@ -5,16 +5,28 @@ import type { Fault, Snapshot } from '../api.ts';
 import { count, duration } from './format.ts';
 import { card, empty, tag, useFirst, withCode } from './parts.ts';
 
-export function Alarms({ incidents, omitted, wallMs }: Snapshot): VNode | null {
+export function Alarms({ incidents, omitted, wallMs, epochMs }: Snapshot): VNode | null {
 	const [shown, more] = useFirst(incidents, 3, ({ severity }) => severity === 'critical');
 	if (incidents.length === 0) return null;
-	return card('Alarms', null, html`<ul>${shown.map((fault) => row(fault, wallMs))}</ul>${more}${omitted.map(empty)}`);
+	return card(
+		'Alarms',
+		null,
+		html`<ul>${shown.map((fault) => row(fault, wallMs, epochMs))}</ul>${more}${omitted.map(empty)}`,
+	);
 }
 
-function row(incident: Fault, wallMs: number): VNode {
+function separateFault({ severity, title, detail, fix }: Fault['separate'][number]): VNode {
+	return html`<h3 class="separate">${title} ${tag(severity, severity)}</h3>
+		<p class="muted">${withCode(detail)}</p>
+		<p><b>Fix:</b> ${withCode(fix)}</p>`;
+}
+
+function row(incident: Fault, wallMs: number, epochMs: number): VNode {
 	const { id, detail, fix, code, nodes, sinceWallMs, silenced, severity, consequences, consequenceLines } = incident;
 	const silence =
 		silenced && `${silenced.kind === 'ack' ? 'acknowledged' : 'muted'} for ${duration(silenced.untilWallMs - wallMs)}`;
+	const { epochsLeft } = incident;
+	const mustReturn = code === 'member-down' && epochsLeft !== undefined && epochsLeft > 0;
 	const list = html`<details>
 		<summary>${count(consequences, 'consequence')}</summary>
 		<ul>${consequenceLines.map((line) => html`<li>${withCode(line)}</li>`)}</ul>
@@ -24,8 +36,10 @@ function row(incident: Fault, wallMs: number): VNode {
 		<div>
 			<h3>${incident.title} ${silence && tag('unknown', silence)} ${incident.hasNoStake && tag('unknown', 'no power at stake')}</h3>
 			<p class="muted">${withCode(detail)}</p>
+			${mustReturn && html`<p><b>It must be back within ${duration(epochsLeft * epochMs)}.</b></p>`}
 			<p><b>Fix:</b> ${withCode(fix)}</p>
 			${consequences > 0 && list}
+			${incident.separate.map(separateFault)}
 		</div>
 		<small>${code} · open for ${duration(wallMs - sinceWallMs)}<br />reported by ${nodes.length > 2 ? count(nodes.length, 'node') : nodes.join(', ')}</small>
 	</li>`;

@@ -6,7 +6,8 @@ import { count, duration } from './format.ts';
 import { card, table, tag, tally, useFolded } from './parts.ts';
 
 export const isFailing = ({ state }: Connection): boolean => state !== 'ready';
-const stateText = ({ state }: Connection): string => (state === 'node-down' ? 'on a node that is down' : state);
+const stateText = ({ state, drained }: Connection): string =>
+	state === 'node-down' ? `on a node that is ${drained ? 'drained' : 'down'}` : state;
 
 export function Adapters({ adapters, programNames, wallMs }: Snapshot): VNode | null {
 	const [shown, more] = useFolded(failingFirst(adapters), isFailing);
@@ -40,7 +41,8 @@ function failingFirst<Row extends Connection>(rows: readonly Row[]): Row[] {
 	return rows.toSorted((a, b) => Number(isFailing(b)) - Number(isFailing(a)));
 }
 
-function stateTag({ state, alarm }: Connection): VNode {
+function stateTag({ state, alarm, drained }: Connection): VNode {
+	if (drained) return tag('warning', 'node drained');
 	if (state === 'connecting') return tag('warning', state);
 	return tag(state === 'ready' ? 'ok' : 'critical', alarm ?? state.replace('-', ' '));
 }

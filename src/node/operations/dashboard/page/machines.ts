@@ -61,7 +61,8 @@ type Mesh = Pick<Snapshot, 'miners' | 'nodes'>;
 
 /** Undefined while the path can be read. */
 function faultOf({ node, problem }: FleetPath, nodes: Snapshot['nodes']): string | undefined {
-	if (nodes.some(({ name, state }) => name === node && state === 'down')) return 'node down';
+	const stopped = nodes.find(({ name, state }) => name === node && state === 'down');
+	if (stopped) return stopped.drained ? 'node drained' : 'node down';
 	return problem === null ? undefined : 'unavailable';
 }
 

@@ -38,7 +38,7 @@ function Page(): VNode {
 		<main class=${isLive ? '' : 'stale'}>
 			<${Overview} verdict=${verdict} snapshot=${isLive ? data : undefined} />
 			${data && sectionsOf(data).map((Section) => html`<${Section} key=${Section.name} ...${data} />`)}
-			${data && html`<${Plots} theme=${theme} partitions=${data.partitions} /><${Blocks} theme=${theme} />`}
+			${data && html`<${Plots} theme=${theme} /><${Blocks} theme=${theme} />`}
 		</main>`;
 }
 

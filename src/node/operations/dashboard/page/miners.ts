@@ -35,7 +35,7 @@ export function minerFacts(verdict: ShownVerdict, { miners, funds, modes, verdic
 	const mode = modes.find((one) => one.miner === miner);
 	const stakes: string[] = [];
 	if (powerBytes !== null) stakes.push(`${size(powerBytes)} at stake`);
-	if (leftMs !== null) stakes.push(leftMs === 0 ? 'repair overdue' : `${duration(leftMs)} left to repair it`);
+	if (leftMs !== null) stakes.push(leftMs === 0 ? 'repair overdue' : `${duration(leftMs)} left ${verdict.leftFor}`);
 	const rawPower = summary && `${size(summary.active * summary.sectorSize)} raw`;
 	const balance = sender && `${number(Number(sender.balanceFil))} FIL`;
 	const adjusted = summary?.qualityAdjustedBytes;

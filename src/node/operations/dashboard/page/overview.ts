@@ -53,7 +53,7 @@ function figures({ verdict, miners, nodes, adapters, verdicts, chainAgeMs, wallM
 	const left =
 		leftMs === 0
 			? figure('Time left', 'none', 'repair it now to limit the loss')
-			: figure('Time left', duration(leftMs ?? 0), 'to repair it');
+			: figure('Time left', duration(leftMs ?? 0), verdict.leftFor);
 	const stake = level === 'critical' ? 'Power at risk' : 'Power in doubt';
 	return html`<dl>
 		${powerBytes === undefined ? usual[0] : figure(stake, size(powerBytes), miners.length === 0 ? '' : `of ${livePower} raw`)}

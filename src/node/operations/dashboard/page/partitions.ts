@@ -94,6 +94,7 @@ function row(bar: PartitionBar): VNode {
 			${bar.backup !== null && tag('unknown', `also ${bar.backup}`)}
 			${bar.isSilent && tag('warning', 'silent')}
 			${bar.skipped > 0 && tag('critical', `${number(bar.skipped)} skipped`)}
+			${bar.held !== null && html`<small class="muted">${bar.held}</small>`}
 			${bar.kind === 'dry' && tag('unknown', 'dry run')}
 		</span>
 		<span class="left muted">${bar.leftMs > 0 ? `closes in ${duration(bar.leftMs)}` : afterClose}</span>

@@ -7,10 +7,8 @@ import type { Polled } from './poll.ts';
 
 /** A table with more rows than this is folded. */
 export const FEW_ROWS = 6;
-/**
- * One of our commands between backticks. Any other backticks may belong to a path, so they stay in the text.
- */
-const COMMAND = /(?<=^|[\s(])`((?:sudo|poster-node)(?:'[^']*'|\\.|[^`'\\])+)`(?=$|[\s.,:;)])/;
+/** A command or a setting between backticks. Those inside a word or a quoted argument belong to a path, and stay. */
+const COMMAND = /(?<=^|[\s(])`([\w-]{2}(?:'[^']*'|\\.|[^`'\\])*)`(?=$|[\s.,:;)])/;
 
 export function card(title: string, aside: ComponentChildren, body: ComponentChildren): VNode {
 	return html`<section class="card" aria-label=${title}>

@@ -50,12 +50,18 @@ function outcomeTable(rows: readonly Row[]): VNode | null {
 		Skips: ({ skips, sectors }) =>
 			withNote(skips ? tag('warning', number(skips)) : (skips ?? '–'), `of ${number(sectors)}`),
 		Prover: ({ prover, leadMs }) =>
-			withNote(prover, leadMs && `${duration(Math.abs(leadMs))} ${leadMs < 0 ? 'later' : 'earlier'}`),
+			withNote(
+				prover,
+				leadMs && `ready ${duration(Math.abs(leadMs))} ${leadMs < 0 ? 'after' : 'before'} the other proof landed`,
+			),
 		Sender: ({ outcome, signer, message }) => (outcome === 'posted' ? 'outside the mesh' : withNote(signer, message)),
 		Read: ({ readMs, stepMs }) =>
 			withNote(seconds(readMs), READ_STEPS.map((step) => `${step} ${seconds(stepMs?.[step] ?? 0)}`).join(', ')),
 		Prove: ({ proveMs, stepMs }) => withNote(seconds(proveMs), stepMs && `verify ${seconds(stepMs['verify'] ?? 0)}`),
-		'Landed before the close': ({ marginMs }) => (marginMs === null ? null : duration(marginMs)),
+		'Landed before the close': ({ outcome, marginMs }) => {
+			if (marginMs !== null) return duration(marginMs);
+			return outcome === 'posted' || outcome === 'landed' ? 'unknown' : null;
+		},
 		Fee: ({ fee, gasUsed }) =>
 			withNote(fee && `${compact(Number(fee) / 1e18)} FIL`, gasUsed && `${compact(gasUsed)} gas`),
 	});

@@ -3,7 +3,7 @@ import { html } from 'htm/preact';
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type uPlot from 'uplot';
-import type { PartitionBar, Trend, TrendPoint, Window } from '../api.ts';
+import type { Trend, TrendPoint, Window } from '../api.ts';
 import { barStyle, chart, colorOf, useDays } from './chart.ts';
 import { compact, count, duration, number, utc } from './format.ts';
 import { outcomeText } from './last-day.ts';
@@ -42,7 +42,7 @@ const MEASURES: readonly Measure[] = [
 
 const nameOf = ({ miner, deadline }: Window): string => `${miner} deadline ${deadline}`;
 
-export function Plots({ theme, partitions }: { theme: string; partitions: readonly PartitionBar[] }): VNode {
+export function Plots({ theme }: { theme: string }): VNode {
 	const [days, ranges] = useDays();
 	const [opened, open] = useState<Window | null>(null);
 	const polled = usePoll(`api/trend/${days}`, REFRESH_MS);
@@ -59,7 +59,7 @@ export function Plots({ theme, partitions }: { theme: string; partitions: readon
 	const listed = `These are the newest ${troubles.length} of ${number(troubleCount)} deadlines with losses.`;
 	return card('History', ranges, [
 		pollNote(polled),
-		html`<p class="muted">${totalsText(polled.data, partitions)}</p>`,
+		html`<p class="muted">${totalsText(polled.data)}</p>`,
 		points.length > 0 && html`<div class="plots">${MEASURES.map((one) => plot(one, points, theme, open))}</div>`,
 		opened && pastPanel(opened, () => open(null)),
 		troubleTable,
@@ -70,19 +70,13 @@ export function Plots({ theme, partitions }: { theme: string; partitions: readon
 	]);
 }
 
-function totalsText(
-	{ totals, skippedSectors = 0, feeFil, troubles }: Trend,
-	partitions: readonly PartitionBar[],
-): ComponentChildren {
-	// The history records a miss only when a reorg can no longer undo it. The open partitions show it sooner.
-	const isRecorded = (bar: PartitionBar): boolean =>
-		troubles.some(({ miner, close, missed }) => miner === bar.miner && close === bar.close && missed > 0);
-	const fresh = partitions.filter((bar) => bar.kind === 'post' && bar.phase === 'missed' && !isRecorded(bar)).length;
+function totalsText({ totals, skippedSectors = 0, disputed = 0, feeFil }: Trend): ComponentChildren {
 	const onChain = totals.landed + totals.posted;
-	if (onChain + totals.missed + fresh === 0) return 'No proof has landed in this period.';
+	if (onChain + totals.missed === 0) return 'No proof has landed in this period.';
 	return [
-		`${count(onChain, 'partition')} on chain`,
-		`${number(totals.missed + fresh)} missed${fresh > 0 ? ` (${number(fresh)} not final yet)` : ''}`,
+		`${count(onChain - disputed, 'partition')} on chain`,
+		...(disputed > 0 ? [`${number(disputed)} disputed`] : []),
+		`${number(totals.missed)} missed`,
 		`${count(skippedSectors, 'sector')} skipped`,
 		`${compact(feeFil)} FIL in fees for the proofs that the mesh sent`,
 	].join(' · ');

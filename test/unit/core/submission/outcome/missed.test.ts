@@ -66,13 +66,15 @@ test('deadline-missed is raised at the first view after the close, however long 
 	assert.deepEqual(bench.missed, [0]);
 });
 
-test('a partition is shown as missed from the close on, and only where it did not land', () => {
+test('a partition is shown as missed once the chain has shown that, and only where it did not land', () => {
 	const bench = new MissBench(['chain', 'submitter']);
 	const shown = (): readonly boolean[] => view(bench.state, bench.now).items.map(({ missed }) => missed);
 	bench.see(challenge.open);
 	bench.see(challenge.close - 1, [1]);
 	assert.deepEqual(shown(), [false, false]);
 	bench.see(challenge.close);
+	assert.deepEqual(shown(), [false, false]);
+	bench.see(JUDGED);
 	assert.deepEqual(shown(), [true, false]);
 });
 

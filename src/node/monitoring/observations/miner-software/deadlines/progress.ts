@@ -18,7 +18,7 @@
  * fee cap below the base fee. From 1013 the finding is stopped, and advises replacing that message.
  */
 import { minerAddress } from '../../../../../codec/chain/address.ts';
-import type { Diagnosis } from '../../../../../domain/alarms.ts';
+import { type Diagnosis, UNDERPRICED } from '../../../../../domain/alarms.ts';
 import { filText, marketPrice, priceText, roundUp } from '../../../../../domain/fees.ts';
 import { limits } from '../../../../../domain/limits.ts';
 import type { Message } from '../../../../../domain/message.ts';
@@ -79,6 +79,8 @@ export interface Finding extends Diagnosis {
 	readonly closedReason?: string;
 	/** The nonce of a message that must be replaced. */
 	readonly nonce?: number;
+	/** Set if the finding is the whole cause, so that no other fault is blamed. */
+	readonly code?: typeof UNDERPRICED;
 	/** Set if unreadable sectors are at fault, and not the program. */
 	readonly component?: 'proof';
 	/** Set if the program's restart explains the delay. */
@@ -156,7 +158,8 @@ function inMpool(
 	const text = (price: bigint): string => (lookEqual ? `${price} attoFIL` : priceText(price));
 	const prices = `a fee cap of ${text(gasFeeCap)}, and the base fee is ${text(baseFee)}`;
 	const reason = `${program.name} sent the proof from ${from} with nonce ${nonce}. It waits in the mpool with ${prices}.`;
-	if (program.replaceAdvice !== undefined) return { reason, isStopped, advice: program.replaceAdvice };
+	const code = isUnderpriced && ({ code: UNDERPRICED } as const);
+	if (program.replaceAdvice !== undefined) return { reason, isStopped, ...code, advice: program.replaceAdvice };
 	if (!isUnderpriced) {
 		const advice = 'Replace any earlier message of that address that waits, and then the proof, with a higher fee.';
 		return { reason, isStopped, advice, step: 'pending', target: from };
@@ -164,7 +167,7 @@ function inMpool(
 	// The advised fee limit for the replacement is twice what the message would cost now.
 	const amountFil = filText(roundUp(2n * BigInt(gasLimit) * marketPrice({ baseFee })));
 	const advice = `Replace the message. For later proofs, raise ${program.feeSetting}.`;
-	return { reason, isStopped, advice, step: 'replace', target: from, nonce, amountFil };
+	return { reason, isStopped, ...code, advice, step: 'replace', target: from, nonce, amountFil };
 }
 
 function failedRequest(progress: Progress): Finding | undefined {

@@ -64,6 +64,24 @@ export async function readLandedProofs(
 	return { proofs, isComplete: isClosed || isProven };
 }
 
+/** The height of the tipset that has the proof of a posted partition. Rejects with `chain-…`. */
+export async function findInclusion(
+	chain: Chain,
+	{ miner, head }: MinerState,
+	{ index, open, close }: DeadlineSectors,
+	partition: number,
+): Promise<number> {
+	// A tipset shows its parent's state, so the proof is in the last tipset that does not list it.
+	let [unlisted, listed] = [open, Math.min(close, head.height + 1)];
+	while (listed - unlisted > 1) {
+		const middle = Math.floor((unlisted + listed) / 2);
+		const { key } = await chain.tipSetByHeight(epoch(middle), head.key);
+		if ((await chain.deadlines(miner, key))[index]?.postSubmissions.has(partition)) listed = middle;
+		else unlisted = middle;
+	}
+	return (await chain.tipSetByHeight(epoch(unlisted), head.key)).height;
+}
+
 /** The deadline's partitions before the messages of that height. */
 async function partitionsAt(
 	chain: Chain,

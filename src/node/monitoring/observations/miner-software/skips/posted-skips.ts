@@ -1,29 +1,33 @@
 /**
  * Adds to the history how many sectors a proof has skipped that the mesh did not send. That is done in every mode,
- * because miner software that still runs can also beat an active mesh.
+ * because miner software that still runs can also beat an active mesh. It also adds when that proof was included, if no
+ * node saw it appear.
  */
 import { minerAddress } from '../../../../../codec/chain/address.ts';
 import type { Chain } from '../../../../../ports/chain.ts';
 import type { History } from '../../history/history.ts';
-import { type HistoryRow, rowKey } from '../../history/row.ts';
+import { type HistoryRow, marginOf, rowKey } from '../../history/row.ts';
 import type { MinerState } from '../../sectors/api.ts';
-import { readLandedProofs, recentDeadlines } from './landed-proofs.ts';
+import { findInclusion, readLandedProofs, recentDeadlines } from './landed-proofs.ts';
 
-/** Reads the chain only for a deadline with a row that lacks the number. Rejects with `chain-…`. */
+/** Reads the chain only for a deadline with a row that lacks one of the two. Rejects with `chain-…`. */
 export async function addPostedSkips(
 	{ chain, history }: { readonly chain: Chain; readonly history: Pick<History, 'get' | 'add'> },
 	state: MinerState,
+	epochMs: number,
 ): Promise<void> {
 	const miner = minerAddress(state.miner);
 	for (const deadline of recentDeadlines(state)) {
 		const incompleteRow = (partition: number): HistoryRow | undefined => {
 			const row = history.get(rowKey({ work: '', kind: 'post', miner, close: deadline.close, partition }));
-			return row?.outcome === 'posted' && row.postedSkips === undefined ? row : undefined;
+			return row?.outcome === 'posted' && (row.postedSkips === undefined || row.includedAt === null) ? row : undefined;
 		};
 		if (!deadline.partitions.keys().some(incompleteRow)) continue;
 		for (const { partition, skipped } of (await readLandedProofs(chain, state, deadline)).proofs) {
 			const row = incompleteRow(partition);
-			if (row !== undefined) history.add({ ...row, postedSkips: skipped.size });
+			if (row === undefined) continue;
+			const includedAt = row.includedAt ?? (await findInclusion(chain, state, deadline, partition));
+			history.add({ ...row, postedSkips: skipped.size, ...marginOf(row.close, includedAt, epochMs) });
 		}
 	}
 }

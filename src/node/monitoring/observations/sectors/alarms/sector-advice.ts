@@ -17,7 +17,13 @@ import { type Copies, type Copy, copyAt, type Place } from '../copies/copies.ts'
 import { isProxied } from '../copies/copy-machines.ts';
 import { placeText } from './text.ts';
 
-export type Fix = Omit<Diagnosis, 'reason'>;
+type Fix = Omit<Diagnosis, 'reason'>;
+
+/** A fix must fit into a message. `check --faulty` names the sectors in further places. */
+const PLACES_ADVISED = 2;
+
+/** A node lists only complete sectors, so such a path need not be empty. */
+const NO_SECTOR = 'has no sector with both its replica and its cache';
 
 export interface SectorLocations {
 	readonly summary: MinerSummary;
@@ -30,17 +36,34 @@ export interface SectorLocations {
  * The fix for a faulty sector that no node has ever listed. Its files may have been gone for weeks, so unlike
  * `unseenFix` it does not blame a path that is empty or unavailable today.
  */
-export const UNSEEN_FAULT: Fix = {
+const UNSEEN_FAULT: Fix = {
 	advice:
 		"No storage node has the files. If they still exist, add their directory to a storage node's paths. Otherwise terminate the sectors in your miner software, or wait until the chain does.",
 };
+
+/** The fixes for the first places of these faulty sectors, in their order. `isComplete` says that there are no others. */
+export function fixForAll(
+	situation: SectorLocations,
+	sectors: readonly number[],
+	isComplete: boolean,
+): Fix | undefined {
+	const byPlace = Map.groupBy(sectors, (sector) => {
+		const copy = situation.copies.of(sector).at(-1);
+		return copy && placeText(copy);
+	});
+	const fixes = [...byPlace].slice(0, PLACES_ADVISED).map(([place, some]) => {
+		if (place === undefined) return forbiddenPathFix(situation.copies.inventories) ?? UNSEEN_FAULT;
+		return fixFor(situation, some, isComplete ? some.length : Infinity);
+	});
+	return fixes[0] && { ...fixes[0], advice: [...new Set(fixes.map(({ advice }) => advice))].join(' ') };
+}
 
 /** The fix for the first of `count` sectors without a usable copy. */
 export function fixFor(situation: SectorLocations, sectors: readonly number[], count: number): Fix {
 	const { copies } = situation;
 	const sector = Math.min(...sectors);
 	const copy = copies.of(sector).at(-1);
-	if (copy === undefined) return forbiddenPathFix(situation) ?? unseenFix(situation);
+	if (copy === undefined) return forbiddenPathFix(copies.inventories) ?? unseenFix(situation);
 	const { node, path } = copy;
 	const inventory = copies.inventories.find(({ member }) => member.name === node);
 	if (inventory === undefined) {
@@ -62,7 +85,7 @@ export function fixFor(situation: SectorLocations, sectors: readonly number[], c
 	}
 	if (denial !== undefined && path !== null) return { advice: permissionAdvice(node, path, denial) };
 	const seemsGone = cause === undefined || cause === 'missing';
-	const permissionFix = seemsGone ? forbiddenPathFix(situation) : undefined;
+	const permissionFix = seemsGone ? forbiddenPathFix([inventory]) : undefined;
 	if (permissionFix !== undefined) return permissionFix;
 	if (cause === 'io-error') return { advice: ioErrorAdvice(node, path ?? 'the storage') };
 	if (cause === 'unavailable') return { advice: `Restore the mount or disk of ${where}.` };
@@ -70,9 +93,9 @@ export function fixFor(situation: SectorLocations, sectors: readonly number[], c
 	return { advice: cause === 'mismatch' ? `Restore the files that match the chain's CommR to ${where}.` : repair };
 }
 
-/** Files that seem to be gone may have moved to a path that its node may not read. Undefined if there is no such path. */
-export function forbiddenPathFix({ copies }: SectorLocations): Fix | undefined {
-	for (const { member, paths } of copies.inventories) {
+/** Files that seem to be gone may be on a path that one of these nodes may not read. Undefined if there is none. */
+function forbiddenPathFix(inventories: Copies['inventories']): Fix | undefined {
+	for (const { member, paths } of inventories) {
 		const { path, problem } = paths.find((one) => isDenied(one.problem ?? '')) ?? {};
 		if (path && problem) return { advice: permissionAdvice(member.name, path, problem) };
 	}
@@ -139,7 +162,7 @@ export function explainUnseen({
 	const empty = inventories.flatMap(unusedPaths);
 	const broken = empty.filter(({ problem }) => problem !== null);
 	const suspects = (broken.length > 0 ? broken : empty).slice(0, limits.sectorsNamed);
-	const hints = suspects.map((one) => `${placeText(one)} is ${one.problem === null ? 'empty' : 'unavailable'}`);
+	const hints = suspects.map((one) => `${placeText(one)} ${one.problem === null ? NO_SECTOR : 'is unavailable'}`);
 
 	const unread = new Set<string | null>(softwarePaths);
 	for (const { paths } of inventories) for (const { path } of paths) unread.delete(path);

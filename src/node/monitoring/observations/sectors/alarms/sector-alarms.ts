@@ -20,15 +20,7 @@ import { PAUSE_SHARE } from '../checks/read-pause.ts';
 import type { Place } from '../copies/copies.ts';
 import type { Risk } from '../copies/coverage.ts';
 import type { UnindexedRisk } from '../copies/unindexed.ts';
-import {
-	droppedPathFix,
-	explainSector,
-	type Fix,
-	fixFor,
-	forbiddenPathFix,
-	type SectorLocations,
-	UNSEEN_FAULT,
-} from './sector-advice.ts';
+import { droppedPathFix, explainSector, fixFor, fixForAll, type SectorLocations } from './sector-advice.ts';
 import type { Shared } from './shared-alarms.ts';
 import { placeText, rangesText } from './text.ts';
 
@@ -90,6 +82,7 @@ export function riskAlarm(situation: MinerSectors, risk: Shared<Risk>): Alarm<'s
 			...(shared?.omitted && { omitted: shared.omitted }),
 			powerBytes: count * sectorSize,
 			deadline,
+			deadlines: [...deadlines].join(),
 			epochsLeft,
 		},
 	};
@@ -147,20 +140,19 @@ export function faultAlarm(situation: MinerSectors, state: MinerState, faults: F
 		? `Deadline ${deadline} closes`
 		: `The next cutoff for recoveries, that of deadline ${deadline}, is`;
 	const lost = lostIn(summary);
-	const unusable = first.filter((sector) => copies.of(sector).every(({ problem }) => problem !== null));
-	const copy = copies.of(unusable[0] ?? Math.min(...first)).at(-1);
-	// `unusable` covers only the first few faults. If there are more, the summary's count is used instead.
-	const toFix = describedFaults.size > first.length ? lost : unusable.length;
-	const chooseFix = (): Fix | undefined => {
-		if (unusable.length === 0 || areAllDeclared || copies.inventories.length === 0) return undefined;
-		if (copy !== undefined) return fixFor(situation, unusable, toFix);
-		// No node has ever listed the sector.
-		return forbiddenPathFix(situation) ?? UNSEEN_FAULT;
-	};
-	const fix = chooseFix();
+	const isUnusable = (sector: number): boolean => copies.of(sector).every(({ problem }) => problem !== null);
+	// The first few faults of each deadline, the nearest cutoff first.
+	const sampled = awaiting.flatMap((one) => faultsAmong(state, one.deadline, faults.recent));
+	const unusable = sampled.filter(isUnusable);
+	const newest = first.filter(isUnusable);
+	const copy = copies.of(newest[0] ?? Math.min(...first)).at(-1);
+	// The fix starts with the most urgent place, and never leaves out the one that has just failed.
+	const toFix = [...new Set([...unusable.slice(0, 1), ...newest, ...unusable])];
+	const needsFix = newest.length > 0 && !areAllDeclared && copies.inventories.length > 0;
+	const fix = needsFix ? fixForAll(situation, toFix, faults.recent.size <= sampled.length) : undefined;
 	const disputed = state.deadlines.filter((one) => one.disputed?.length).map(({ index }) => index);
 	const hasLostFile = (index: number): boolean => lostIn(summary.deadlines[index] as DeadlineSummary) > 0;
-	const hasLatestFault = (index: number): boolean => hasFaultAmong(state, index, describedFaults);
+	const hasLatestFault = (index: number): boolean => faultsAmong(state, index, describedFaults).length > 0;
 	// A dispute says nothing against the files.
 	const suspects = (areAllDeclared ? [deadline] : awaiting.map((one) => one.deadline)).filter(
 		(index) => hasLostFile(index) || !disputed.includes(index),
@@ -171,7 +163,8 @@ export function faultAlarm(situation: MinerSectors, state: MinerState, faults: F
 	const checkOrder = [...new Set([...firstSuspects, ...suspects])];
 	const declarationAdvice = softwareProves(situation.mode)
 		? 'The mesh declares recoveries only in active mode, so make your miner software declare the good ones before the cutoff. If it is late, `poster-node alerts` shows how.'
-		: 'The mesh declares the good ones recovered, unless [recovery] is off or the fee limit is too low.';
+		: 'The mesh declares the good ones recovered, unless [recovery] is off or the fee limit is too low. `poster-node recover --miner all` does that now.';
+	const repairAdvice = fix?.advice ?? (lost === 0 && 'No file needs a repair, as far as the checks show.');
 	return {
 		code: 'sectors-faulty',
 		subject: miner,
@@ -182,7 +175,7 @@ export function faultAlarm(situation: MinerSectors, state: MinerState, faults: F
 			...fix,
 			advice: areAllDeclared
 				? 'Keep the sectors readable. Their next proof restores the power, if the fee limit pays for it.'
-				: [disputed.length > 0 && DISPUTE_ADVICE, fix?.advice, declarationAdvice, hasOnlyOlderLosses && OLDER_LOSSES]
+				: [disputed.length > 0 && DISPUTE_ADVICE, repairAdvice, declarationAdvice, hasOnlyOlderLosses && OLDER_LOSSES]
 						.filter(Boolean)
 						.join(' '),
 			miner,
@@ -205,8 +198,14 @@ function lostIn({ noHolder, atRisk, arriving = 0 }: Coverage): number {
 	return noHolder - atRisk - arriving;
 }
 
-function hasFaultAmong({ deadlines }: MinerState, index: number, sectors: Bitfield): boolean {
-	return deadlines[index]?.partitions.some(({ faulty }) => faulty.intersect(sectors).size > 0) === true;
+/** The first few of these sectors that are faulty in the deadline. */
+function faultsAmong({ deadlines }: MinerState, index: number, sectors: Bitfield): number[] {
+	const partitions = deadlines[index]?.partitions ?? [];
+	return partitions
+		.values()
+		.flatMap(({ faulty }) => faulty.intersect(sectors))
+		.take(limits.sectorsNamed)
+		.toArray();
 }
 
 /** The first affected deadline that needs a proof. If the open one is proven, it is next needed a proving period later. */

@@ -30,6 +30,8 @@ export interface Faults {
 	readonly faulty: Bitfield;
 	/** The most recent faults that are not declared recovered. Empty if every faulty sector is recovering. */
 	readonly latest: Bitfield;
+	/** Those, and the others that this run has seen arise within a day of each other, as the sectors of one outage do. */
+	readonly recent: Bitfield;
 	/** The earliest termination in the sample. Undefined without faults, or if the full node does not report it. */
 	readonly termination: Termination | undefined;
 }
@@ -42,6 +44,8 @@ export class FaultWatch {
 	#undeclared = Bitfield.empty;
 	/** The sectors that last joined `#undeclared`. The set stays until further sectors join. */
 	#lastAdded = Bitfield.empty;
+	/** The series of such sets, and the epoch of its last one. The faults that a start finds belong to no series. */
+	#series: { readonly sectors: Bitfield; readonly epoch: number } | undefined;
 	/** Read again whenever `#faulty` changes. Undefined after a failed read. */
 	#termination: Termination | undefined;
 	/**
@@ -60,7 +64,7 @@ export class FaultWatch {
 		if (changed) {
 			this.#faulty = sectorsIn(state, 'faulty');
 			const undeclared = this.#faulty.subtract(sectorsIn(state, 'recovering'));
-			if (!undeclared.isSubsetOf(this.#undeclared)) this.#lastAdded = undeclared.subtract(this.#undeclared);
+			if (!undeclared.isSubsetOf(this.#undeclared)) this.#noteAdded(undeclared.subtract(this.#undeclared), state);
 			this.#undeclared = undeclared;
 		}
 		const undeclared = this.#undeclared;
@@ -70,8 +74,17 @@ export class FaultWatch {
 			const read = await this.#readTermination(state).catch(expected);
 			this.#termination = read instanceof Error ? undefined : read;
 		}
-		const latest = undeclared.intersect(this.#lastAdded);
-		return { faulty: this.#faulty, latest: latest.size > 0 ? latest : undeclared, termination: this.#termination };
+		const added = undeclared.intersect(this.#lastAdded);
+		const latest = added.size > 0 ? added : undeclared;
+		const recent = undeclared.intersect(this.#series?.sectors ?? latest).union(latest);
+		return { faulty: this.#faulty, latest, recent, termination: this.#termination };
+	}
+
+	#noteAdded(added: Bitfield, { head, current }: MinerState): void {
+		this.#lastAdded = added;
+		if (this.#lastOpenEpoch === undefined) return;
+		const earlier = this.#series && head.height - this.#series.epoch < current.provingPeriod ? this.#series : undefined;
+		this.#series = { sectors: added.union(earlier?.sectors ?? added), epoch: head.height };
 	}
 
 	async #readTermination({ miner, head }: MinerState): Promise<Termination | undefined> {

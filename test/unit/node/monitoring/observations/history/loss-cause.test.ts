@@ -13,33 +13,36 @@ const NAME = `${MISSED.miner} deadline ${MISSED.deadline}`;
 
 function event(code, summary, from, to, more = {}) {
 	const times = { wallMs: from * MINUTE_MS, endWallMs: to * MINUTE_MS };
-	return { kind: 'incident', code, summary, severity: 'critical', miners: [], ...times, ...more };
+	return { kind: 'incident', code, summary, severity: 'critical', miners: [], nodes: [], ...times, ...more };
 }
 
-test('a miss is blamed on the members that were down at its close, and not on those before or after', () => {
-	const events = [
-		event('member-down', 'before', 65, 70),
-		event('member-down', 'during', 75, 110),
-		event('deadline-missed', NAME, 100, 130, { cause: 'member-down' }),
-		event('member-down', 'after', 103, 125),
-	];
-	assert.equal(lossCause(MISSED, TIME, events), 'during.');
+const SENDING = { chainNodes: ['a'], isSending: true };
+const UNRELATED = [
+	event('member-down', 'A member is down: b', 60, 110),
+	event('storage-unavailable', 'an old disk', 0, 110),
+	event('chain-lost', 'the full node of another miner', 60, 110, { nodes: ['c'] }),
+	event('deadline-at-risk', `${MISSED.miner} deadline 40`, 60, 110, { causeText: 'Another deadline.' }),
+];
+const causeAmong = (events, watchers = SENDING) => lossCause(MISSED, TIME, [...UNRELATED, ...events], watchers);
+
+test('a miss has the cause that its warning had at the close, or else what that warning saw', () => {
+	const warning = event('deadline-at-risk', NAME, 90, 102, { detail: 'partition 0: The fee is too low.' });
+	const miss = event('deadline-missed', NAME, 100, 130, { causeText: 'A later fault.' });
+	assert.equal(causeAmong([{ ...warning, causeText: 'The prover.' }, miss]), 'The prover.');
+	assert.equal(causeAmong([warning, miss]), 'The fee is too low.');
 });
 
-test('a miss that nothing explains says what was seen, and blames no unrelated trouble', () => {
-	const events = [
-		event('member-down', 'ended before the challenge', 30, 59),
-		event('member-down', 'a spare', 60, 110, { severity: 'warning' }),
-		event('storage-unavailable', 'an old disk', 0, 110),
-		event('sender-refused', 'another miner', 60, 110, { miners: ['f09999'] }),
-		event('submission-stuck', `${MISSED.miner} deadline 40`, 60, 110),
-	];
-	assert.match(lossCause(MISSED, TIME, events), /^No proof was on chain, and the mesh had made none.* no other fault/);
-	const blind = event('chain-lost', 'no full node', 30, 61, { severity: 'warning' });
-	assert.equal(lossCause(MISSED, TIME, [...events, blind]), 'no full node.');
+test('a miss without a warning is blamed only on its chain nodes, and only if the mesh had to send', () => {
+	assert.equal(causeAmong([]), 'No proof was on chain, and the mesh had made none.');
+	const blind = event('chain-lost', 'no full node', 30, 61, { severity: 'warning', nodes: ['a'] });
+	assert.equal(causeAmong([blind]), 'no full node.');
 	const stop = event(undefined, 'a was not running', 70, 110, { kind: 'node-stopped', nodes: ['a'] });
-	assert.equal(lossCause(MISSED, TIME, [...events, stop]), 'a was not running.');
-	assert.equal(lossCause(MISSED, TIME, [stop, event('member-down', 'Down: a', 70, 110)]), 'Down: a.');
+	assert.equal(causeAmong([stop]), 'a was not running.');
+	assert.equal(causeAmong([stop, event('member-down', 'Down: a', 70, 110)]), 'Down: a.');
+	assert.match(
+		causeAmong([stop], { ...SENDING, isSending: false }),
+		/^No proof .* did not see why\. a was not running/,
+	);
 });
 
 test('skips are blamed on the sectors that were at risk in their own deadline', () => {
@@ -48,7 +51,7 @@ test('skips are blamed on the sectors that were at risk in their own deadline', 
 	const other = risk('disk-2', [40]);
 	assert.equal(lossCause(SKIPPED, TIME, [other, risk('disk-1', [deadline])]), 'disk-1. Sector 7.');
 	assert.equal(lossCause(SKIPPED, TIME, [other, risk('disk-1', [deadline, 40])]), 'disk-1.');
-	assert.match(lossCause(SKIPPED, TIME, [other]), /^The mesh could not read them. The history has no fault/);
+	assert.match(lossCause(SKIPPED, TIME, [other]), /^The mesh could not read them. No alarm says why/);
 });
 
 test('a cause survives the row of a member that lacks it, but not a proof that turns out to have landed', () => {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CoreReader } from '../../../../../../src/core/reader.ts';
 import { longEpochMs } from '../../../../../../src/core/runtime/index.ts';
+import { Bitfield } from '../../../../../../src/domain/bitfield.ts';
 import { limits } from '../../../../../../src/domain/limits.ts';
 import { History } from '../../../../../../src/node/monitoring/observations/history/history.ts';
 import { OutcomeObserver } from '../../../../../../src/node/monitoring/observations/history/observer.ts';
@@ -25,10 +26,13 @@ function observed() {
 }
 
 test('a partition whose proof is removed by a reorg is recorded as missed', () => {
-	const { rowsAt } = observed();
+	const { bench, rowsAt } = observed();
 	assert.deepEqual([rowsAt(NOW, [0]), rowsAt(NOW + 2, [0]), rowsAt(NOW + 3)], [[], [], []]);
 	const missed = { outcome: 'missed', prover: null };
-	assert.partialDeepStrictEqual(rowsAt(workOf(0).close + limits.confirmationEpochs + 1), [missed, missed]);
+	const judged = workOf(0).close + limits.confirmationEpochs + 1;
+	assert.deepEqual(rowsAt(judged), [], 'the chain has not shown the miss yet');
+	bench.give({ type: 'looked-back', key: workOf(0).key, posted: Bitfield.empty });
+	assert.partialDeepStrictEqual(rowsAt(judged), [missed, missed]);
 });
 
 test("the miner software's proof is recorded with its epoch, and with how much earlier ours was ready", () => {
@@ -37,9 +41,17 @@ test("the miner software's proof is recorded with its epoch, and with how much e
 	assert.partialDeepStrictEqual(rowsAt(NOW), [{ outcome: 'proven', prover: 'p' }]);
 	observer.onEvent({ wallMs: 0, type: 'result-stored', facts: { work: workOf(0).id, peer: bench.id('p') } });
 	secondsOf(bench, 90);
+	rowsAt(NOW + 2);
 	rowsAt(NOW + 3, [0]);
 	const leadMs = 90_000 - longEpochMs(bench.state.clock);
 	assert.partialDeepStrictEqual(rowsAt(NOW + 20, [0]), [
 		{ outcome: 'posted', signer: null, leadMs, includedAt: NOW + 2 },
 	]);
+});
+
+test('a proof that this node did not see appear gets no margin from the time at which it was noticed', () => {
+	const { rowsAt } = observed();
+	rowsAt(NOW);
+	rowsAt(NOW + 2, [0]);
+	assert.partialDeepStrictEqual(rowsAt(NOW + 20, [0]), [{ outcome: 'posted', includedAt: null, marginEpochs: null }]);
 });

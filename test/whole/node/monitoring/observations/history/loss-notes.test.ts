@@ -37,7 +37,7 @@ test('each loss of a miner software that proves alone gets its cause', LONG, asy
 		await main.stop();
 		await world.warpTo(epochsOf(4).close + 10);
 		await main.start();
-		assert.equal(await causeOf(4), 'main was not running.');
-		assert.match(await run(main, 'history --csv'), /,"main was not running\."$/m);
+		assert.equal(await causeOf(4), 'No proof was on chain, and the mesh did not see why. main was not running.');
+		assert.match(await run(main, 'history --csv'), /,"No proof .* main was not running\."$/m);
 	});
 });
