@@ -59,9 +59,10 @@ export class RemoteReader {
 	/** Tries every machine that the index names. Rejects if the index or the check worker fails. */
 	async read(challenge: SectorChallenge, sector: ManifestSector, signal: AbortSignal): Promise<VanillaResult> {
 		const found = await findSector(this.#index, challenge, sector, signal);
-		const urls = [...new Set(found?.flatMap(({ BaseURLs }) => BaseURLs ?? []))]
-			.filter((url) => /^https?:/.test(url) && URL.canParse(url))
-			.sort((a, b) => Number(this.#down.has(a)) - Number(this.#down.has(b)));
+		const listed = found?.flatMap(({ BaseURLs }) => BaseURLs ?? []) ?? [];
+		const urls = [...new Set(listed.flatMap((url) => this.#index.indexUrl(url) ?? []))].sort(
+			(a, b) => Number(this.#down.has(a)) - Number(this.#down.has(b)),
+		);
 		const detail = `not in the index of ${this.#index.label}`;
 		const readFromAny = async ([url, ...others]: readonly string[]): Promise<VanillaResult> => {
 			if (url === undefined) return { sector: sector.number, failure: 'missing', detail };

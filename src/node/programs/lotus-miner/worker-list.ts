@@ -9,7 +9,6 @@
  */
 import { z } from 'zod';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
-import { isLoopback } from '../../../miner-protocols/listen.ts';
 import { postJson, type RpcClient } from '../../../miner-protocols/rpc-client.ts';
 import type { Http } from '../../../ports/http.ts';
 import { mayReachService } from '../common/listeners.ts';
@@ -73,18 +72,14 @@ export async function findWorkers(
 
 function addressOf(text: string): string[] {
 	const url = URL.parse(text);
-	return url === null ? [] : [`${url.hostname}:${url.port || 80}`];
+	return !url?.hostname ? [] : [`${url.hostname}:${url.port || 80}`];
 }
 
 /** A worker tells its tasks only to an admin token. It gets ours only if it answers like a worker without one. */
 async function proofsOf(address: string, rpc: RpcClient, signal: AbortSignal): Promise<ProofKind[] | null> {
-	const url = `http://${address}`;
-	// A loopback address in the index means lotus-miner's machine. On any other, it would lead to a stranger.
-	const minerHost = new URL(rpc.label).hostname;
-	const isBesideMiner = isLoopback(minerHost) || minerHost === rpc.localAddress;
-	if (!isBesideMiner && isLoopback(new URL(url).hostname)) return null;
-	if (await mayReachService(url)) return null;
-	const tasks = await probeWorker(address, rpc.http, signal)
+	const url = rpc.indexUrl(`http://${address}`);
+	if (url === undefined || (await mayReachService(url))) return null;
+	const tasks = await probeWorker(new URL(url).host, rpc.http, signal)
 		.then(() => rpc.on(url).call('TaskTypes', [], z.record(z.string(), z.unknown()), signal))
 		.catch(expected);
 	return isPosterError(tasks) ? null : ProofKind.options.filter((kind) => TASK_TYPES[kind] in tasks);

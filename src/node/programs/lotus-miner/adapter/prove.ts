@@ -203,7 +203,7 @@ function cannotReach(detail: string): PosterError {
 	return new PosterError('adapter-unreachable', `cannot read sectors through lotus-miner: ${detail}`, {
 		meta: { isAnswering: true },
 		advice:
-			'The mesh leaves this deadline to Lotus. Make the URLs of `lotus-miner storage list` reachable from this node, usually by setting RemoteListenAddress. Restart this node to register again at once.',
+			'The mesh leaves this deadline to Lotus. Make the URLs of `lotus-miner storage list` reachable from this node. Restart this node to register again at once.',
 	});
 }
 

@@ -30,8 +30,7 @@ export async function attach(findings: Findings): Promise<Attachment> {
 	const isLocal = apis.every(({ href }) => isLoopback(new URL(href).hostname));
 	// lotus-miner calls back over the protocol by which we reach it. A listener on [::] takes IPv4 too.
 	const listen = apis.some(({ href }) => new URL(href).hostname.startsWith('[')) ? '[::]:4160' : '0.0.0.0:4160';
-	const remote =
-		'Set RemoteListenAddress under [API] to an address that this machine reaches, and let lotus-miner reach port 4160 here.';
+	const remote = 'Let lotus-miner reach port 4160 on this machine.';
 	const others = `This node registers only with the lotus-miner of ${findings.origin('minerApis')}. Add the others to lotus_worker.api_info in its config.toml.`;
 	const repos = findings.get('repos');
 	// A service does not inherit MINER_API_INFO from this shell, so the tokens are saved.

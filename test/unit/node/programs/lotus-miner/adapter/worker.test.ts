@@ -138,7 +138,7 @@ test('sectors on a machine that the node cannot reach are left to Lotus before t
 	const { miner, ports, tick, prove } = await setUp(t);
 	ports.service.hasStorage = () => false;
 	miner.vanilla = () => ({ status: 401, text: '' });
-	await assert.rejects(prove(), /cannot read sectors through lotus-miner.*RemoteListenAddress/s);
+	await assert.rejects(prove(), /cannot read sectors through lotus-miner.*`lotus-miner storage list` reachable/s);
 	await tick();
 	await miner.heartbeat();
 	assert.equal(miner.worker('window'), undefined, 'Lotus uses its own prover');
