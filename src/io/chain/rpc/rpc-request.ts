@@ -40,7 +40,8 @@ export async function postToFullNode(
 	if (status === 200 && !isWebPage(response)) return body;
 	// The header may also hold a date. That counts as none, because the server's clock may differ from ours.
 	const retryAfterMs = Math.round(Number(response.retryAfter) * 1000) || 0;
-	if (status === 429) throw rateLimited(method, `${label} answered with ${answerText(response, href)}`, retryAfterMs);
+	const isRateLimit = status === 429 || (status === 503 && retryAfterMs > 0);
+	if (isRateLimit) throw rateLimited(method, `${label} answered with ${answerText(response, href)}`, retryAfterMs);
 	const error = parseRpcMessage(body.toString())?.error;
 	const refusal = error ? rpcError(method, error) : undefined;
 	// A hosted endpoint may send 403 for a method that it has disabled, and then no token would help.

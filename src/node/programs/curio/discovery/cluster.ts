@@ -10,6 +10,7 @@ import { probeStorage } from '../../../../io/native/storage/probe-storage.ts';
 import { clusterToken } from '../../../../miner-protocols/auth.ts';
 import { RpcClient, type RpcTarget } from '../../../../miner-protocols/rpc-client.ts';
 import { minerStores } from '../../../../miner-protocols/storage/store-paths.ts';
+import { mapAtOnce } from '../../../../ports/semaphore.ts';
 import { listText } from '../../../../text/lists.ts';
 import { apiInfo } from '../../../base/config/schema/fields.ts';
 import { fromEnv } from '../../../base/config/values/environment.ts';
@@ -138,6 +139,9 @@ async function askMachine(address: string, token: string | undefined): Promise<M
 	};
 }
 
+/** Each call holds a socket. */
+const ASKED_AT_ONCE = 256;
+
 /** A machine that this one cannot reach is left out, because the node would report it as dead for good. */
 async function otherMachines(first: Machine, findings: Findings): Promise<Machine[]> {
 	const listed = await listMachines(first.target, { post }, new AbortController().signal);
@@ -148,7 +152,7 @@ async function otherMachines(first: Machine, findings: Findings): Promise<Machin
 		return [];
 	}
 	const hosts = listed.filter((host) => host !== first.hostPort);
-	const answers = await Promise.all(hosts.map((host) => askMachine(host, first.target.token).catch(expected)));
+	const answers = await mapAtOnce(hosts, ASKED_AT_ONCE, (host) => askMachine(host, first.target.token).catch(expected));
 	const silent = hosts.filter((_, index) => isPosterError(answers[index]));
 	if (silent.length > 0) {
 		findings.notes.push(

@@ -83,12 +83,14 @@ test("a wallet's refused question is given up soon, because each view waits for 
 });
 
 test('Retry-After holds up a command, but not a node without another full node', async (t) => {
-	for (const [isCommand, ms] of [
-		[false, 250],
-		[true, 60_000],
+	for (const [status, isCommand, ms] of [
+		[429, false, 250],
+		[429, true, 60_000],
+		[503, false, 250],
+		[503, true, 60_000],
 	]) {
 		let calls = 0;
-		const { run, needed, chain } = open(t, () => (calls++ === 0 ? { status: 429, retryAfter: '60' } : undefined));
+		const { run, needed, chain } = open(t, () => (calls++ === 0 ? { status, retryAfter: '60' } : undefined));
 		if (isCommand) chain.repeatTimeouts();
 		assert.partialDeepStrictEqual(await run(needed()), { status: 'fulfilled', ms });
 	}

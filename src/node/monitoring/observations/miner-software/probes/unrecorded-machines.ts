@@ -12,6 +12,7 @@ import { limits } from '../../../../../domain/limits.ts';
 import { parseApiInfo } from '../../../../../io/chain/rpc/endpoint-url.ts';
 import type { RpcTarget } from '../../../../../miner-protocols/rpc-client.ts';
 import type { Http } from '../../../../../ports/http.ts';
+import { mapAtOnce } from '../../../../../ports/semaphore.ts';
 import type { KnownProgram } from '../../../../programs/common/program.ts';
 import type { SharedMachine } from './machines.ts';
 import type { Server } from './probe.ts';
@@ -20,6 +21,8 @@ import type { Server } from './probe.ts';
 const MAX_PUBLISHED = 20;
 /** The probes of the recorded machines wait for these, so a firewall that drops packets must not hold them up long. */
 const PROBE_MS = 3_000;
+/** Each probe holds a socket. A site of 200 machines still needs only one round. */
+const PROBES_AT_ONCE = 256;
 
 export class UnrecordedMachines {
 	readonly #http: Pick<Http, 'post'>;
@@ -55,7 +58,8 @@ export class UnrecordedMachines {
 			const isOff = this.#isOff.get(address);
 			return isOff ? [] : { address, ...(isOff !== undefined && { isOff }) };
 		};
-		const found = await Promise.all(listed.filter((address) => !recorded.has(address)).map(describe));
+		const unrecorded = listed.filter((address) => !recorded.has(address));
+		const found = await mapAtOnce(unrecorded, PROBES_AT_ONCE, describe);
 		return found.flat().slice(0, MAX_PUBLISHED);
 	}
 }
