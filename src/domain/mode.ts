@@ -32,6 +32,8 @@ export interface OldWindowPost {
 	readonly missing?: string;
 	/** Set if the mesh has landed the latest proofs, and nothing shows that the software would send the next. */
 	readonly isUnseen?: true;
+	/** Set if it has landed nothing since a rescue. It may have its WindowPoSt on, answer the probes, and still hang. */
+	readonly awaitsLanding?: true;
 }
 
 /** True if the miner software may land proofs, and with them its skips. The core, the verdict and the plans all ask this. */

@@ -3,12 +3,10 @@
 import { minerAddress } from '../../codec/chain/address.ts';
 import { expected } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
-import { limits } from '../../domain/limits.ts';
 import { minerIds, type Roster, withoutSender } from '../../domain/roster.ts';
 import { loadConfig } from '../../node/entry/config.ts';
 import { checkImport, readImport } from '../../node/entry/miners.ts';
-import { addModes, inOneVersion, withMiner } from '../../node/entry/roster.ts';
-import { mapAtOnce } from '../../ports/semaphore.ts';
+import { inOneVersion, withMiner } from '../../node/entry/roster.ts';
 import { countOf } from '../../text/format.ts';
 import { minersText } from '../../text/lists.ts';
 import { safeText } from '../../text/safe-text.ts';
@@ -17,7 +15,7 @@ import { usageError } from '../process/exit.ts';
 import type { SigningOptions } from '../roster/operator.ts';
 import { type Edit, editRoster, readMesh } from '../roster/roster-edit.ts';
 import { printResult } from '../terminal/output.ts';
-import { setMode } from './mode.ts';
+import { setFirstMode } from './mode.ts';
 
 interface ImportOptions extends SigningOptions {
 	readonly from?: readonly string[];
@@ -56,13 +54,7 @@ export async function rosterMinerImport(options: ImportOptions, paths: readonly 
 	const edit: Edit = {
 		what: `added ${what}`,
 		evolve,
-		// A miner without a stored mode would become active as soon as it gets a sender, so store the mode first.
-		async prepare({ roster }, { node, operator }) {
-			// A mode normally goes through the running node. A stopped node without peers gets it in its home.
-			const isStoppedAndAlone = node === undefined && roster.peers.length === 1;
-			if (isStoppedAndAlone) return addModes(home.paths, operator, added, mode, Date.now());
-			await mapAtOnce(addresses, limits.minersPerCommand, (address) => setMode(options, address, { mode }));
-		},
+		prepare: (_next, context) => setFirstMode(options, context, added, mode),
 	};
 	const edited = added.length === 0 || options.dryRun ? undefined : await editRoster(options, edit);
 	const json = {

@@ -94,7 +94,7 @@ test('years in service', LONG, async (t) => {
 	});
 
 	await t.test("a second miner is one command, and a new sender waits for the old one's message", async () => {
-		await json(op, `roster miner add f0${SECOND} --sender ${chain.senderOf(SECOND)}`);
+		await json(op, `roster miner add f0${SECOND} --sender ${chain.senderOf(SECOND)} --mode active`);
 		await world.epochs(2);
 		assert.deepEqual((await json(op, `roster miner show f0${SECOND}`)).missingRoles, []);
 		const [old, lent] = [FIRST, UNUSED].map((miner) => chain.senderOf(miner));

@@ -4,6 +4,7 @@
  */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import type { MinerMode } from '../../../domain/mode.ts';
 import type { Identity } from '../../../ports/identity.ts';
 import type { HomePaths } from '../../base/home/home.ts';
 import { readSettings, writeSettings } from '../../base/messaging/settings-file.ts';
@@ -25,10 +26,10 @@ export async function addModes(
 	paths: HomePaths,
 	operator: Identity,
 	miners: readonly ActorId[],
-	mode: 'watch' | 'shadow',
+	setting: MinerMode,
 	wallMs: number,
 ): Promise<void> {
 	const sign = (miner: ActorId): Uint8Array =>
-		signCommand(operator, MODE, { subject: minerAddress(miner), value: { mode }, version: wallMs });
+		signCommand(operator, MODE, { subject: minerAddress(miner), value: setting, version: wallMs });
 	await writeSettings(paths, [...((await readSettings(paths)) ?? []), ...miners.map(sign)]);
 }

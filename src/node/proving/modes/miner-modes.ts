@@ -41,6 +41,8 @@ export interface ModeRow extends Pick<MinerMode, 'borrowed' | 'ownSender' | 'res
 	readonly mode: MinerMode['mode'];
 	/** Set if the mode is shadow, but the mesh has no prover for the miner yet. Text for humans then says "watch". */
 	readonly onlyWatched?: true;
+	/** Set if the miner has neither a sender nor a setting. A sender would make it active. */
+	readonly isUnset?: true;
 	/** Null unless the mode is standby. */
 	readonly beforeCloseEpochs: number | null;
 	readonly sender: string | null;
@@ -142,6 +144,7 @@ export class MinerModes {
 			beforeCloseEpochs: null,
 			...setting,
 			...(this.#inEffect(entry, roster) !== setting.mode && { onlyWatched: true }),
+			...(sender === null && !this.#settings.has(minerAddress(entry.miner)) && { isUnset: true }),
 			oldWindowPost: this.oldWindowPost(entry.miner),
 			sender,
 			known: this.#isKnown,

@@ -22,7 +22,7 @@ export const ROSTER_FAULTS: Record<string, Fault> = {
 		miner: SECOND_MINER,
 		async inject(world) {
 			const sender = world.chain.senderOf(minerOf(SECOND_MINER));
-			await command(world, 'chain-1', 'roster', 'miner', 'add', SECOND_MINER, '--sender', sender);
+			await command(world, 'chain-1', 'roster', 'miner', 'add', SECOND_MINER, '--sender', sender, '--mode', 'active');
 			return async (operator) => {
 				await operator.told(/(\{.*\}) to submitter\.miners/, ([, entry]) =>
 					world

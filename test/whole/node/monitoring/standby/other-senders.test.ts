@@ -119,7 +119,7 @@ test('without an entry, the mesh keeps sending until it has seen a proof of the 
 	await main.start();
 	await world.runTo(open + 14);
 	assert.equal((await takeOverOf(world)).state, 'unrecorded');
-	assert.match(await run(main, 'mode shadow', 5), /nothing\s+shows\s+that\s+your\s+miner\s+software/);
+	assert.match(await run(main, 'mode shadow', 5), /nothing\s+shows\s+that\s+this\s+software/);
 
 	setWindowPost(lotus, true);
 	await lotus.restart();

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { secpAddress } from '../../../../../src/codec/chain/address.ts';
 import { createChain } from '../../../../../src/devnet/devnet.ts';
 import { ROLES } from '../../../../../src/domain/roster.ts';
 import { FullNodeHost } from '../../../../sim/whole/chain.ts';
@@ -70,6 +71,20 @@ test('miners, fees, full nodes and senders change without a restart', async (t) 
 		assert.match(stdout, /f01101: shadow.*\n {2}chain +one\n {2}storage +one\n {2}prover +one\n {2}submitter +one\n$/);
 		await world.setMode(1101, 'active');
 	});
+	await t.test(
+		'a miner that gets its first sender starts in standby, and any later sender keeps the mode',
+		async () => {
+			const modeAfter = async (...words) =>
+				JSON.parse((await node.cli('roster', 'miner', ...words, '--json')).stdout).mode;
+			assert.equal(await modeAfter('add', 'f01102'), 'shadow');
+			assert.equal(await modeAfter('sender', 'f01102', lent), 'standby');
+			await node.cli('mode', 'f01102', 'active', '--force');
+			assert.equal(await modeAfter('sender', 'f01102', secpAddress(new Uint8Array(65))), 'active');
+			await node.cli('roster', 'miner', 'remove', 'f01102', '--force');
+			assert.equal(await modeAfter('add', 'f01102', '--sender', lent), 'standby');
+			await node.cli('roster', 'miner', 'remove', 'f01102', '--force');
+		},
+	);
 	await t.test('a sender that no member can sign for comes with the command that goes back', async () => {
 		const { stdout } = await node.cli('roster', 'miner', 'sender', 'f01101', lent);
 		const back = ['roster', 'miner', 'sender', 'f01101', added, '--home', node.home.paths.root];
