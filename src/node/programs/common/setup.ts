@@ -5,7 +5,8 @@
  * A "record" is an entry of [[miner_software]], or one that other sections of the config imply. In the comments on the
  * fields, "it" is the program.
  *
- * Invariant: a reading that lacks the config or the admin calls never hides one that has them, even if it is newer.
+ * Invariant: a reading that lacks the config or the admin calls never hides one that has them, even if it is newer. Nor
+ * does one with WindowPoSt off hide one with it on, because a miner can have a second process that only seals.
  *
  * Example: store-1 can read lotus-miner's repo, and finds a fee limit of 2 FIL. prover-1 has only the admin token,
  * and finds one other worker. `setupsIn` gives every member both facts.
@@ -156,12 +157,23 @@ export function setupsIn(values: Pick<SharedValues, 'list'>): Setups {
 		const all = values.list(valueType(kind)).filter(({ subject }) => subject === String(miner));
 		const newestFirst = all.sort((a, b) => b.epoch - a.epoch).map(({ value }) => value);
 		const withError = newestFirst.find(({ configError }) => configError);
-		const setup = newestFirst.find(hasConfig) ?? withError ?? newestFirst[0] ?? UNKNOWN_SETUP;
+		const setup = stillOn(newestFirst) ?? newestFirst.find(hasConfig) ?? withError ?? newestFirst[0] ?? UNKNOWN_SETUP;
 		const admin = hasAdminParts(setup) ? undefined : newestFirst.find(hasAdminParts);
 		const combined = admin === undefined ? setup : withAdminParts(setup, admin);
 		const workers = workerListOf(values, miner);
 		return workers?.program === kind ? { ...combined, workers } : combined;
 	};
+}
+
+/** A reading whose process has WindowPoSt on, or has not restarted since it was switched off. */
+function stillOn(readings: readonly ProgramSetup[]): ProgramSetup | undefined {
+	// One member's evidence that a process is off also holds for the others that read the same process.
+	const isConfirmedOff = (session: string): boolean =>
+		readings.some((other) => other.session === session && other.awaitsRestart === false);
+	return (
+		readings.find(({ isOff }) => isOff === false) ??
+		readings.find(({ awaitsRestart, session }) => awaitsRestart && session !== undefined && !isConfirmedOff(session))
+	);
 }
 
 /** Only an admin token shows the workers, so their count tells whether the reading had one. */
