@@ -41,7 +41,7 @@ import {
 	sourcesOf,
 } from './sectors/index.ts';
 import { filterOf, measuredMs, ownEstimates } from './slots/index.ts';
-import { isDead, pendingMessages, sendsFirst, standbyEpoch } from './submission/index.ts';
+import { includedAt, isDead, messagesFor, pendingMessages, sendsFirst, standbyEpoch } from './submission/index.ts';
 import { liveHoldOf, type Outcome, outcomeOf, storedResults, view } from './views/index.ts';
 
 export { type Demand, estimateOf, type Fit, fitProofs, planningMs, publishedTimes, type Slot } from './slots/index.ts';
@@ -369,6 +369,13 @@ export class CoreReader {
 	hasPendingMessages(miner: ActorId): boolean {
 		const seen = this.chainView(miner);
 		return seen !== undefined && pendingMessages(this.#state, seen).length > 0;
+	}
+
+	/** When the miner software last landed a proof from a key that we have borrowed, or -1. The history calls it ours. */
+	foreignLandingEpoch(miner: ActorId): number {
+		const partitions = this.partitions().filter(({ item }) => item.miner === miner);
+		const messages = partitions.flatMap((partition) => messagesFor(this.#state, partition as Partition));
+		return Math.max(-1, ...messages.flatMap((message) => (message.isForeign ? (includedAt(message) ?? []) : [])));
 	}
 
 	/** The miners in watch mode. */

@@ -102,7 +102,7 @@ export function wayBack(
 		earlier.some(({ hasSkipped }) => hasSkipped)
 			? `The way back: only when you have repaired the cause of the skips, run \`${spell('sectors forget', 'unsigned')}\` and \`${toStandby}\`. Your miner software then sends the proofs again.`
 			: `The way back: when your miner software proves again, run \`${toStandby}\`, or both may pay for a proof.`,
-		toEarlierModes.length > 0 ? `Once its log shows that it sends them, run ${quoted(toEarlierModes)}.` : [],
+		toEarlierModes.length > 0 ? `Six minutes after it has landed a deadline, run ${quoted(toEarlierModes)}.` : [],
 		toOwnSenders.length > 0 ? `Once the mesh's own sender is repaired, run ${quoted(toOwnSenders)}.` : [],
 	];
 	return { commands: [toStandby, ...toEarlierModes, ...toOwnSenders], advice: advice.flat().join(' ') };

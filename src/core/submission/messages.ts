@@ -57,6 +57,7 @@ export function addMessage(
 		seenEpoch,
 		inMpool: false,
 		seenInMpool: false,
+		isForeign: false,
 		outbid: false,
 		pushing: false,
 		pushAgainEpoch: null,

@@ -60,6 +60,8 @@ export interface Message {
 	/** The last view showed it in the mpool. */
 	inMpool: boolean;
 	seenInMpool: boolean;
+	/** It was in the mpool before the mesh's turn, so the miner software has sent it from a key that we have borrowed. */
+	isForeign: boolean;
 	/** The last push failed because the mpool has a higher-priced message with this nonce. */
 	outbid: boolean;
 	pushing: boolean;

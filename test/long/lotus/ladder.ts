@@ -151,7 +151,8 @@ async function returnFromRescue(site: Site, notes: Notes): Promise<Deadline> {
 	await site.miner.start();
 	await type(site, fromGuide('stand-by', 'mode f01000 standby'));
 	const deadline = await provenByLotus(site, notes);
-	await type(site, 'poster-node mode f01000 shadow');
+	const isAccepted = () => type(site, 'poster-node mode f01000 shadow').then(Boolean, () => false);
+	await waitFor(site, "lotus-miner's proof ends the rescue", isAccepted);
 	await untilSafe(site);
 	return deadline;
 }

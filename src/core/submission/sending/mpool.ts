@@ -29,7 +29,7 @@ import { addMessage, headEpoch, messagesFrom, pendingMessages } from '../message
 import { mayUseNonce } from '../nonces/nonces.ts';
 import { findMismatch } from '../peers/peer-messages.ts';
 import { acceptIfValid, isRefuted } from '../peers/validate.ts';
-import { isBorrowed } from '../schedule/modes.ts';
+import { isBorrowed, standbyEpoch } from '../schedule/modes.ts';
 import { rankForMessage } from '../schedule/turns.ts';
 import { type Message, progressOf, type SubmissionContext, type Target, type Uses } from '../state.ts';
 import { includedAt } from '../status.ts';
@@ -168,7 +168,8 @@ function adoptFromMpool(
 	if (call !== null && partition !== undefined) {
 		const submission: Submission = { work: partition.item.id, bytes, cid, signed, call };
 		if (known?.refuted.has(partition.item.id) !== true && findMismatch(state, partition, submission) === null) {
-			const message = addMessage(state, partition, submission);
+			const isForeign = isBorrowed(view) && view.epoch < standbyEpoch(state, partition, view);
+			const message = Object.assign(addMessage(state, partition, submission), { isForeign });
 			// The full node checked the signature. The proof still has to be verified.
 			message.signatureCheck = 'passed';
 			message.inMpool = true;

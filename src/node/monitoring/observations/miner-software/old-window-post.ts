@@ -21,7 +21,7 @@ import { setupsIn, unreadText } from '../../../programs/common/setup.ts';
 import { PROGRAMS } from '../../../programs/index.ts';
 import type { Member, MemberDirectory } from '../members/members.ts';
 import { findSoftware } from './find-software.ts';
-import { type OtherSender, otherSenderNotes } from './other-sender.ts';
+import { awaitsLanding, type OtherSender, otherSenderNotes } from './other-sender.ts';
 import { MACHINES, probedMachines, type SharedMachine, type SoftwareMachine } from './probes/machines.ts';
 import { machineKey } from './skips/skipped-stores.ts';
 
@@ -56,7 +56,12 @@ export function oldWindowPostOf(values: Values, members: readonly Member[], mine
 	const isMeshLatest = notes.some((note) => note.isMeshLatest && (note.close ?? -Infinity) === lastClose);
 	const isUnseen = isMeshLatest && !isKnownOn(values, members, miner);
 	const missing = settings.missing ?? missingOnChain(settings, notes, () => probedMachines(values, members, miner));
-	return { ...settings, ...(missing && { state: 'may-send', missing }), ...(isUnseen && { isUnseen }) };
+	return {
+		...settings,
+		...(missing && { state: 'may-send', missing }),
+		...(isUnseen && { isUnseen }),
+		...(awaitsLanding(notes) && { awaitsLanding: true }),
+	};
 }
 
 /** A landed proof outweighs the settings. If they say "off", it counts until that software's next restart. */

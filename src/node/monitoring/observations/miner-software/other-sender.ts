@@ -6,7 +6,7 @@
  * Invariant: a proof of the other program shows that it sends, but a proof of the mesh never shows that it has stopped.
  * The mesh may simply have been first. So a landing counts for as long as the history has it.
  *
- * Example: lotus-miner lands the deadline that closes at epoch 160 in epoch 145. The note has `close: 160`, and for a
+ * Example: lotus-miner lands the deadline that closes at epoch 160 in epoch 145. The note has both epochs, and for a
  * day also `marginEpochs: 15`.
  */
 import { z } from 'zod';
@@ -20,6 +20,8 @@ import type { HistoryRow } from '../history/row.ts';
 const OtherSender = z.object({
 	/** The close of the last deadline in which the other program has landed a proof. */
 	close: z.int().optional(),
+	/** The epoch of its last proof. Only this field counts those from a key that the mesh has borrowed. */
+	landedEpoch: z.int().optional(),
 	/** The fewest epochs that it has left before a close within the last day. */
 	marginEpochs: z.int().optional(),
 	/** The mesh has landed a deadline since `close`. */
@@ -28,6 +30,8 @@ const OtherSender = z.object({
 	offEpoch: z.int().optional(),
 	/** Since when the miner's take-over has been unfinished. */
 	changeOverEpoch: z.int().optional(),
+	/** When the miner's last rescue began. It stays until the other program has landed a proof again. */
+	rescueEpoch: z.int().optional(),
 });
 export type OtherSender = z.infer<typeof OtherSender>;
 
@@ -36,6 +40,12 @@ export const OTHER_SENDERS = renewedValue('other-sender', limits.retentionEpochs
 
 export function otherSenderNotes(values: Pick<SharedValues, 'list'>, miner: ActorId): OtherSender[] {
 	return values.list(OTHER_SENDERS).flatMap(({ subject, value }) => (subject === String(miner) ? value : []));
+}
+
+/** True if the miner was rescued, and no proof shows yet that its software works again. */
+export function awaitsLanding(notes: readonly OtherSender[]): boolean {
+	const lastLanding = Math.max(...notes.map(({ landedEpoch = -Infinity }) => landedEpoch));
+	return notes.some(({ rescueEpoch }) => rescueEpoch !== undefined && lastLanding <= rescueEpoch);
 }
 
 /** Reads the rows once, and answers for any miner. */
@@ -47,10 +57,11 @@ export function landingsIn(rows: readonly HistoryRow[], epoch: number): (miner: 
 		// A `posted` row has a margin only if a node saw the proof land, and the mesh sent none that the chain accepted.
 		const others = ofMiner.filter(({ outcome, marginEpochs }) => outcome === 'posted' && marginEpochs !== null);
 		const lastClose = others.reduce((last, { close }) => Math.max(last, close), -Infinity);
+		const landedEpoch = others.reduce((last, row) => Math.max(last, row.close - (row.marginEpochs ?? 0)), -Infinity);
 		// A proof that an outage has delayed says nothing about the usual time.
 		const usual = others.filter(({ close, isAfterOutage }) => close > epoch - PROVING_PERIOD_EPOCHS && !isAfterOutage);
 		return {
-			...(others.length > 0 && { close: lastClose }),
+			...(others.length > 0 && { close: lastClose, landedEpoch }),
 			...(usual.length > 0 && { marginEpochs: Math.min(...usual.flatMap((row) => row.marginEpochs ?? [])) }),
 			isMeshLatest: ofMiner.some(({ outcome, close }) => outcome === 'landed' && close > lastClose),
 		};

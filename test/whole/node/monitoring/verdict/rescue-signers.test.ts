@@ -54,11 +54,15 @@ async function signToken(world: World, suffix = ''): Promise<string[]> {
 	return ['--token-file', file];
 }
 
-/** The way back is refused while the miner software is down. */
+/** The miner has no further deadline in which its software could show that it proves. So leaving standby needs --force. */
 async function goBack(world: World, node, steps: readonly string[]): Promise<void> {
 	await world.callers[0].start();
 	await world.epochs(5);
-	for (const step of steps) await run(node, step);
+	for (const step of steps) {
+		const stopsSending = step.includes(' shadow');
+		if (stopsSending) assert.match((await node.cli(...step.split(' ').slice(1))).stderr, /nothing shows that/);
+		await run(node, step, ...(stopsSending ? ['--force'] : []));
+	}
 }
 
 test(
@@ -198,7 +202,9 @@ test('a rescue does not void the batch of a slow program that reads more sectors
 	await node.start();
 	await world.runTo(close - 25);
 	const { wayBack } = await run(node, (await offer(world, node)).command, ...(await signToken(world)));
-	await world.runTo(close + 1);
+	await lands(world);
+	// The six minutes that the way back names.
+	await world.epochs(12);
 	assert.deepEqual(world.chain.faults(MINER), []);
 	for (const step of wayBack) await run(node, step);
 	assert.partialDeepStrictEqual(await modeOf(node), { mode: 'shadow', sender: null });

@@ -20,7 +20,7 @@ import {
 	transferFrom,
 	writeLotusRepo,
 } from '../../../../sim/whole/steps/borrowing.ts';
-import { epochsOf } from '../../../../sim/whole/steps/deadline-steps.ts';
+import { epochsOf, metricOf } from '../../../../sim/whole/steps/deadline-steps.ts';
 import { inject } from '../../../../sim/whole/steps/monitored.ts';
 import { World } from '../../../../sim/whole/world.ts';
 import { LONG } from '../../../../support/sweep.ts';
@@ -50,10 +50,18 @@ test('one command rescues two miners in the open deadline, and the printed way b
 	for (const caller of world.callers) await caller.start();
 	await run(world, standby);
 	await world.runTo(epochsOf(2).open);
+	// The program has run for some minutes, but has not shown that it proves.
+	assert.match((await world.machine('first').cli(...watch)).stderr, /nothing shows that this software would send/);
+	// It started after that challenge, so the mesh may send first. The next deadline is its own.
 	await lands(world, 2);
+	await world.runTo(epochsOf(3).open);
+	const signed = () => metricOf(world.machine('first'), 'poster_decisions_total', /decision="sign"/);
+	const before = await signed();
+	await lands(world, 3);
+	await world.epochs(2);
+	assert.equal(await signed(), before);
 	await run(world, watch);
 	assert.deepEqual(await sendersOf(world), [null, null]);
-	await world.runTo(epochsOf(3).open + 10);
 	await assertPaidOnce(world, 8);
 	await world.untilHealthy(10);
 	assert.deepEqual(

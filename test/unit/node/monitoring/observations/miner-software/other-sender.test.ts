@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { landingsIn } from '../../../../../../src/node/monitoring/observations/miner-software/other-sender.ts';
+import {
+	awaitsLanding,
+	landingsIn,
+} from '../../../../../../src/node/monitoring/observations/miner-software/other-sender.ts';
 
 const DAY = 2880;
 const NOW = 10 * DAY;
@@ -13,8 +16,8 @@ const noteOf = (...rows) => landingsIn(rows, NOW)(1000);
 test("another program's landing is remembered, and its margin counts for a day", () => {
 	const notes = [DAY - 1, DAY].map((age) => noteOf(row(age, 'posted', 15)));
 	assert.deepEqual(notes, [
-		{ close: NOW - DAY + 1, marginEpochs: 15, isMeshLatest: false },
-		{ close: NOW - DAY, isMeshLatest: false },
+		{ close: NOW - DAY + 1, landedEpoch: NOW - DAY - 14, marginEpochs: 15, isMeshLatest: false },
+		{ close: NOW - DAY, landedEpoch: NOW - DAY - 15, isMeshLatest: false },
 	]);
 });
 
@@ -31,4 +34,12 @@ test('a proof that may be ours, or is for another miner, shows no other sender',
 test('the mesh is the latest sender only with a later deadline than the other program', () => {
 	const isLatest = (age: number) => noteOf(row(60, 'posted', 40), row(age, 'landed', 50)).isMeshLatest;
 	assert.deepEqual([120, 60, 0].map(isLatest), [false, false, true]);
+});
+
+test('after a rescue, only a later proof shows that the other program works, also in the same deadline', () => {
+	const landedAt100 = noteOf(row(NOW - 130, 'posted', 30));
+	assert.deepEqual(
+		[99, 100, undefined].map((rescueEpoch) => awaitsLanding([landedAt100, { rescueEpoch }])),
+		[false, true, false],
+	);
 });
