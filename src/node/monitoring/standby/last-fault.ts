@@ -16,6 +16,7 @@
 import { z } from 'zod';
 import { sectorsToProve } from '../../../domain/chain.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
 import { fitStatement } from '../../base/messaging/bounds.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { Interruptions } from '../observations/miner-software/deadlines/interruptions.ts';
@@ -26,6 +27,7 @@ import type { ProbedOutage } from '../observations/miner-software/probes/outages
 import { keyOfStore, type MinerSkip } from '../observations/miner-software/skips/skipped-stores.ts';
 import { placeText } from '../observations/sectors/alarms/text.ts';
 import type { Health, MinerSummary, Stores } from '../observations/sectors/api.ts';
+import { dueSectors } from '../observations/sectors/chain/due-sectors.ts';
 
 const LastFault = z.object({
 	/**
@@ -38,8 +40,13 @@ const LastFault = z.object({
 	cause: z.enum(['outage', 'unreadable', 'skip', 'disk']),
 	/** The last epoch of the fault, or null while it lasts. */
 	endEpoch: z.int().nullable(),
-	/** Set if paths have only failed since this epoch, in which the fault before them ended. -1 if there was none. */
+	/**
+	 * Set if paths have only failed since this epoch, or returned with a few due sectors. The fault before them ended in
+	 * it. -1 if there was none.
+	 */
 	earlierEpoch: z.int().optional(),
+	/** The paths had only a few due sectors when they were last away. After their return, nothing else shows that. */
+	costsFewSectors: z.boolean().optional(),
 	/**
 	 * Short hashes of the paths that their storage nodes could not read when they last answered. A path keeps its state
 	 * while its node is down, so a restart beside a dead disk is no change.
@@ -79,7 +86,9 @@ export function lastFault(sources: FaultSources, seen: Observed, before: LastFau
 	if (havePathsChanged) {
 		const hasReturned = before?.failedPaths.some((path) => !failed.has(path));
 		const earlierEpoch = before === undefined ? -1 : (before.earlierEpoch ?? before.endEpoch ?? endEpoch);
-		return { cause: 'disk', endEpoch, failedPaths, ...(!hasReturned && { earlierEpoch }) };
+		const isMinor = hasReturned && before?.costsFewSectors === true;
+		const since = hasReturned ? isMinor && { earlierEpoch, costsFewSectors: true } : { earlierEpoch };
+		return { cause: 'disk', endEpoch, failedPaths, ...since };
 	}
 	// The recorded fault lasted until now.
 	if (before?.endEpoch === null) return { ...before, endEpoch };
@@ -87,7 +96,20 @@ export function lastFault(sources: FaultSources, seen: Observed, before: LastFau
 	const interruptedUntil = sources.interruptions.last(seen.miner)?.until ?? -1;
 	if (interruptedUntil > (before?.endEpoch ?? -1)) return { cause: 'outage', endEpoch: interruptedUntil, failedPaths };
 	const isBeforeFailure = before?.earlierEpoch !== undefined && interruptedUntil > before.earlierEpoch;
-	return isBeforeFailure ? { ...before, earlierEpoch: interruptedUntil } : before;
+	if (isBeforeFailure) return { ...before, earlierEpoch: interruptedUntil };
+	const hasFailedPath = before?.earlierEpoch !== undefined && failed.size > 0;
+	return hasFailedPath ? { ...before, costsFewSectors: lacksFewSectors(seen) } : before;
+}
+
+/** True if no challenged deadline has more unreadable sectors than a few for each of its partitions. */
+export function lacksFewSectors({ summary }: Observed): boolean {
+	const challenged = summary?.deadlines.filter(({ challenge }) => challenge <= summary.epoch) ?? [];
+	// If the mesh has another copy of every sector, it has not counted those on the failed path.
+	if (challenged.every(({ atRisk }) => atRisk === 0)) return false;
+	return challenged.every((deadline) => {
+		const share = (dueSectors(deadline) * limits.manySkipsPermille) / 1_000;
+		return deadline.atRisk <= Math.min(share, limits.manySkips * deadline.duePartitions);
+	});
 }
 
 function presentFault(sources: FaultSources, seen: Observed): LastFault['cause'] | undefined {

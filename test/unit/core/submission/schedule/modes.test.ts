@@ -235,21 +235,41 @@ test('a proof that may lack many healthy sectors does not go first', () => {
 });
 
 /** The epochs before the close at which a partition is first prepared. The first one skips so many of its 200 sectors. */
-function firstStart(skips: number, change, proven = [0, 1]): number | undefined {
+function firstStart(skips: number, change, proven = [0, 1], prepare = undefined): number | undefined {
 	const bench = new SubmitBench();
 	for (const partition of proven) bench.prove(partition, Bitfield.of(partition === 0 ? [1, 2, 3].slice(0, skips) : []));
 	for (const partition of bench.state.partitions.values()) partition.item = { ...partition.item, sectorCount: 200 };
+	prepare?.(bench);
 	for (let epoch = NOW; epoch < close; epoch++)
 		if (of(see(bench, epoch, change), 'prepare').length > 0) return close - epoch;
 }
 
-test('a batch that lacks a few sectors goes at the usual time, and one that lacks more goes last', () => {
-	assert.deepEqual([firstStart(2, software(3)), firstStart(3, software(3))], [15, limits.lastEpochs]);
+test('a batch that lacks a few sectors waits until the safety margin, and one that lacks more goes last', () => {
+	const starts = [0, 2, 3].map((skips) => firstStart(skips, software(3)));
+	assert.deepEqual(starts, [15, limits.marginEpochs, limits.lastEpochs]);
 });
 
 test('a few sectors wait longer only for software that has been so late within the last day', () => {
-	const starts = [40, 19, 18, 10, 1].map((marginEpochs) => firstStart(2, software(3, { marginEpochs })));
-	assert.deepEqual(starts, [15, 15, 14, 6, limits.lastEpochs]);
+	const starts = [40, 12, 11, 1].map((marginEpochs) => firstStart(2, software(3, { marginEpochs })));
+	assert.deepEqual(starts, [8, 8, 7, limits.lastEpochs]);
+});
+
+test('a few sectors do not wait if the software is down or has lost them too, or in a change-over', () => {
+	const changeOver = { ...software(3), oldWindowPost: 'may-send', mode: { mode: 'active' } };
+	const views = [software(3, { isDown: true }), software(3, { unreadable: Bitfield.of([1, 2]) }), changeOver];
+	assert.deepEqual(
+		views.map((view) => firstStart(2, view)),
+		[15, 15, limits.standbyEpochs],
+	);
+});
+
+test('after a fault, a proof with a few skips goes first unless they can be read again', () => {
+	const faulty = software(3, { soundSince: Infinity });
+	const object = (bench) => {
+		const objections = [{ work: workOf(0).id, sector: 1, holder: bench.id('p') }];
+		bench.receive('p', { kind: 'rec', body: idleRecord({ objections }) }, NOW);
+	};
+	assert.deepEqual([firstStart(2, faulty), firstStart(2, faulty, [0, 1], object)], [close - NOW, limits.marginEpochs]);
 });
 
 test("an active miner's batch waits beyond the safety margin only for software that has landed within the last day", () => {
