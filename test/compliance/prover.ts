@@ -30,6 +30,8 @@ export function proverCompliance(name: string, open: () => Promise<ProverSubject
 		const onPhase = (report: ProofPhase): void => {
 			if (report.state !== 'progress') phases.push(report);
 			else assert.deepEqual([phases.at(-1)?.phase, phases.at(-1)?.state], [report.phase, 'start']);
+			const { permille = 0 } = report;
+			assert.ok(Number.isInteger(permille) && permille >= 0 && permille <= 1000, `${permille} permille`);
 		};
 		const made = await slot.prove(job, onPhase, never);
 		assert.equal(made.proof.length, PROOF_BYTES);

@@ -3,45 +3,33 @@
  * compares that with the close. Unlike the forecast for the operator, it plans no reserve for bad luck:
  *
  * - A slot needs its median time, and a running proof only the rest of it.
- * - A running proof that has become slower goes on at its measured pace. The slot's later proofs get that pace only once
- *   it has lasted for the retry time, because a burst of other work may end.
+ * - A running proof that has fallen behind goes on at its measured pace (proof-pace.ts). The slot's later proofs get that
+ *   pace only once it has lasted for the retry time, because a burst of other work may end.
  * - A slot that has left within the retry time returns now. Its proof has gone on, because only a link may have failed.
  *
  * Example: a slot usually needs 10 minutes. It has done half of the first of three proofs, so they end after 25 minutes.
  * If it has just slowed to half its speed, they end after 30. If it is still that slow four minutes later, the two that
  * wait count with 20 minutes each.
  */
-import type { Lease } from '../../../codec/mesh/lease.ts';
-import { type CoreReader, fitProofs, type MemberView, type NeededProof } from '../../../core/reader.ts';
+import { type CoreReader, fitProofs, type NeededProof } from '../../../core/reader.ts';
+import { setBounded } from '../../../domain/bounded-map.ts';
 import type { NodeId, WorkId } from '../../../domain/ids.ts';
 import type { WorkItem } from '../../../domain/work.ts';
+import { type Curve, type PaceTimes, ProofPace } from './proof-pace.ts';
 import type { RequestSlots, WindowSlot } from './request-slots.ts';
-
-export interface PaceTimes {
-	/** A slot that has left counts for this long, and a pace applies to later proofs after this long. */
-	readonly retryMs: number;
-	/** The shortest interval over which a pace is measured. */
-	readonly intervalMs: number;
-}
-
-/** A pause spoils one measurement. So a pace counts only once the next measurement has had the time to correct it. */
-const CONFIRMING_INTERVALS = 1.3;
-/** The measurements that are kept for one proof. They cover the retry time. */
-const MAX_PACES = 8;
 
 interface RunningProof {
 	readonly holder: NodeId;
 	readonly work: WorkId;
-	permille: number;
-	/** When it reached `permille`. */
-	advancedAt: number;
+	readonly pace: ProofPace;
 	/** When its prover was last up. */
-	seenAt: number;
-	/** The start of the interval that is being measured. */
-	mark: { readonly at: number; readonly permille: number };
-	/** The time of a whole proof at the pace of each interval, with the end of that interval. */
-	paces: readonly { readonly at: number; readonly ms: number }[];
+	readonly seenAt: number;
+	/** The slot that seems to make it: the key of its curve, and its median time. */
+	slot?: { readonly key: string; readonly usualMs: number };
 }
+
+/** The curves that are kept, one for each slot and proof type. */
+const MAX_CURVES = 1_024;
 
 export class BestCase {
 	readonly #core: Pick<CoreReader, 'members'>;
@@ -50,6 +38,8 @@ export class BestCase {
 	readonly #slots = new Map<string, WindowSlot & { readonly holder: NodeId; readonly seenAt: number }>();
 	/** By lease. */
 	#running = new Map<string, RunningProof>();
+	/** The progress of each slot's last proof that took the usual time. */
+	readonly #curves = new Map<string, Curve>();
 	#updatedAt = -Infinity;
 
 	constructor(core: Pick<CoreReader, 'members'>, advertised: Pick<RequestSlots, 'windowSlotsOf'>) {
@@ -67,7 +57,11 @@ export class BestCase {
 			const leases = prover.record?.leases.filter(({ phase }) => phase === 'prove') ?? [];
 			for (const lease of leases) {
 				const key = `${prover.id}/${lease.work}/${lease.term}`;
-				running.set(key, this.#follow(key, prover, lease, intervalMs, now));
+				// A prover that was absent may have begun again under the same lease, so its measurement starts again.
+				const known = this.#running.get(key)?.seenAt === this.#updatedAt ? this.#running.get(key) : undefined;
+				const pace = known?.pace ?? new ProofPace(lease, now);
+				pace.observe(lease.permille, now, intervalMs);
+				running.set(key, { ...known, holder: prover.id, work: lease.work, pace, seenAt: now });
 			}
 			// A withdrawn slot counts while it proves, because it may only be slow.
 			const slots = this.#advertised
@@ -77,33 +71,12 @@ export class BestCase {
 				this.#slots.set(`${prover.id}/${slot.name}`, { ...slot, holder: prover.id, seenAt: now });
 		}
 		for (const [key, { seenAt }] of this.#slots) if (now - seenAt >= retryMs) this.#slots.delete(key);
+		for (const [key, { pace, slot, seenAt }] of this.#running) {
+			const curve = running.has(key) ? undefined : slot && pace.curveIfUsual(slot.usualMs, seenAt);
+			if (slot && curve) setBounded(this.#curves, slot.key, curve, MAX_CURVES);
+		}
 		this.#running = running;
 		this.#updatedAt = now;
-	}
-
-	#follow(
-		key: string,
-		{ id }: MemberView,
-		{ work, permille, workSeconds }: Lease,
-		intervalMs: number,
-		now: number,
-	): RunningProof {
-		const proof = this.#running.get(key);
-		// An absence of the prover says nothing about its pace, so the measurement starts again after one.
-		if (proof?.seenAt !== this.#updatedAt) {
-			const advancedAt = permille === 0 ? now - 1_000 * workSeconds : now;
-			return { holder: id, work, permille, advancedAt, seenAt: now, mark: { at: now, permille }, paces: [] };
-		}
-		proof.seenAt = now;
-		if (permille <= proof.permille) return proof;
-		proof.permille = permille;
-		proof.advancedAt = now;
-		if (now - proof.mark.at >= intervalMs) {
-			const ms = ((now - proof.mark.at) * 1_000) / (permille - proof.mark.permille);
-			proof.paces = [...proof.paces, { at: now, ms }].slice(-MAX_PACES);
-			proof.mark = { at: now, permille };
-		}
-		return proof;
 	}
 
 	/**
@@ -122,7 +95,7 @@ export class BestCase {
 	}
 
 	/** The slots, each with the needed proof that it is making. */
-	#busySlots(proofs: readonly NeededProof[], { retryMs, intervalMs }: PaceTimes, now: number): readonly BusySlot[] {
+	#busySlots(proofs: readonly NeededProof[], times: PaceTimes, now: number): readonly BusySlot[] {
 		const idle = new Set(this.#slots.values());
 		const busy: BusySlot[] = [];
 		for (const running of this.#running.values()) {
@@ -130,16 +103,15 @@ export class BestCase {
 			if (proof === undefined) continue;
 			const [item] = proof.items;
 			// A lease does not name its slot, so take the one whose usual time is nearest to the pace.
-			const distance = (slot: WindowSlot): number =>
-				Math.abs((slot.proofMs(item) ?? 0) - (running.paces.at(-1)?.ms ?? 0));
+			const distance = (slot: WindowSlot): number => Math.abs((slot.proofMs(item) ?? 0) - running.pace.meanMs);
 			const candidates = [...idle].filter((slot) => slot.holder === running.holder && slot.proofMs(item) !== null);
 			const [slot] = candidates.sort((a, b) => distance(a) - distance(b));
 			if (slot === undefined) continue;
 			idle.delete(slot);
 
-			const wholeMs = bestPaceSince(running, now - CONFIRMING_INTERVALS * intervalMs) ?? slot.proofMs(item) ?? 0;
-			const busyMs = Math.max(0, wholeMs * (1 - running.permille / 1_000) - (now - running.advancedAt));
-			const lastingMs = bestPaceSince(running, now - retryMs);
+			running.slot = { key: `${slot.holder}/${slot.name}/${item.proofType}`, usualMs: slot.proofMs(item) ?? 0 };
+			const curve = this.#curves.get(running.slot.key);
+			const { busyMs, lastingMs } = running.pace.predict(slot.proofMs(item) ?? undefined, curve, times, now);
 			const proofMs = (later: WorkItem): ReturnType<WindowSlot['proofMs']> => {
 				const usualMs = slot.proofMs(later);
 				return usualMs !== null && later.proofType === item.proofType ? (lastingMs ?? usualMs) : usualMs;
@@ -182,10 +154,4 @@ function bestProofMs(slot: BusySlot, all: readonly BusySlot[], item: WorkItem): 
 	if (ownMs !== undefined) return ownMs;
 	const times = all.flatMap((other) => other.proofMs(item) ?? []);
 	return times.length === 0 ? null : Math.min(...times);
-}
-
-/** The shortest time of a whole proof that was measured from `since` on. Undefined if none was known by then. */
-function bestPaceSince({ paces }: RunningProof, since: number): number | undefined {
-	const first = paces.findLastIndex(({ at }) => at <= since);
-	return first < 0 ? undefined : Math.min(...paces.slice(first).map(({ ms }) => ms));
 }

@@ -18,8 +18,9 @@ import { PosterError } from '../../../domain/errors.ts';
 import type { ActorId, Hex32, WorkId } from '../../../domain/ids.ts';
 import type { Offer } from '../../../ports/proof-service.ts';
 import { coarseDuration } from '../../../text/format.ts';
-import { BestCase, type PaceTimes } from './best-case.ts';
+import { BestCase } from './best-case.ts';
 import { MeshProgress } from './mesh-progress.ts';
+import type { PaceTimes } from './proof-pace.ts';
 import type { RequestSlots } from './request-slots.ts';
 
 /** The time in which the mesh may recover: a fault of two minutes, and as long again to reconnect and claim. */

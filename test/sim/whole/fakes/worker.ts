@@ -21,6 +21,7 @@ import { fakePAux, fakeVanilla } from '../../../support/fakes/fake-proofs.ts';
 import { FakeChecker } from '../../../support/fakes/fake-vanilla.ts';
 import { TagVerifier, tagProof } from '../../../support/fakes/tag-verifier.ts';
 import { madeKey, madeParameters } from '../../../support/parameter-file.ts';
+import { EVEN_CURVE, permilleAt } from '../../../support/progress-curves.ts';
 import { Cards, CardWorker } from './cards.ts';
 import { commROf, Disk, DiskSource, type SectorIndex, WINDOW_TYPE, WINNING_TYPE } from './disk.ts';
 
@@ -56,6 +57,8 @@ export class Hardware {
 	drawProofMs: DrawProofMs | undefined;
 	/** The real worker reports its progress every two seconds. Fewer reports make a simulation cheaper. */
 	reportsPerProof = 10;
+	/** How those reports follow time. */
+	curve = EVEN_CURVE;
 	winningMs = WINNING_MS;
 	freeBytes = 256 * GB;
 	isSpoolFull = false;
@@ -283,7 +286,7 @@ export class TimedSlot implements ProverSlot {
 				throw new PosterError('prover-crashed', 'the worker died during a proof', { cause });
 			if (this.#gpu) await this.#gpu.launch(step === 0);
 			if (hardware.proofs !== 'endless')
-				onPhase({ phase: 'prove', state: 'progress', permille: (1000 * ++step) / steps });
+				onPhase({ phase: 'prove', state: 'progress', permille: permilleAt(hardware.curve, ++step / steps) });
 		}
 		const ms = this.#clock.now() - startMs;
 		onPhase({ phase: 'prove', state: 'end', ms });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { HandBack } from '../../../../../src/node/proving/requests/hand-back.ts';
+import { EVEN_CURVE, permilleAt, RECORDED_CURVES } from '../../../../support/progress-curves.ts';
 
 const EPOCH_MS = 30_000;
 
@@ -117,22 +118,33 @@ test("one crash in another miner's partition is forgotten when that partition is
  * Plays a deadline from its challenge, in tenths of an epoch. Each prover has one slot that usually needs `usual` epochs.
  * `speed` gives its share of that speed at an epoch, or 'dead' or 'cut-off' while it is away. Lotus asks for three
  * partitions at a time, from epoch 1 on. Returns the epoch in which its calls fail, or 'proved'.
+ *
+ * The provers' reports follow `curve`. The node has watched one earlier proof of each, unless it `isNew`.
  */
-function play({ usual, partitions = 3, speed = [() => 1], seesChain = true, after = () => undefined }) {
+function play({
+	usual,
+	partitions = 3,
+	speed = [() => 1],
+	curve = EVEN_CURVE,
+	isNew = false,
+	seesChain = true,
+	after = () => undefined,
+}) {
 	let epoch = -5;
-	const provers = speed.map((speedAt, id) => ({ id, speedAt, term: 0, job: undefined }));
-	let unproven = Array.from({ length: partitions }, (_, i) => i);
+	const provers = speed.map((speedAt, id) => ({ id, speedAt, job: undefined }));
+	let unproven = [0];
 	const waiting = () => unproven.filter((work) => Math.floor(work / 3) === Math.floor(unproven[0] / 3));
 	const deadline = { hasLanded: false };
 	const core = {
 		longEpochMs: () => EPOCH_MS,
 		members: () =>
-			provers.map(({ id, speedAt, term, job }) => {
+			provers.map(({ id, speedAt, job }) => {
 				const lease = job && {
 					work: job.work,
-					term,
+					// A restarted prover takes its lease up again with the same term.
+					term: 1,
 					phase: 'prove',
-					permille: Math.floor(1000 * job.done),
+					permille: permilleAt(curve, job.done),
 					workSeconds: 0,
 				};
 				return { id, isUp: typeof speedAt(epoch) === 'number', record: { leases: lease ? [lease] : [], ended: [] } };
@@ -152,6 +164,12 @@ function play({ usual, partitions = 3, speed = [() => 1], seesChain = true, afte
 	});
 	let failedAt: number | undefined;
 	const fail = () => (failedAt = Math.floor(epoch));
+	for (let tenth = 0; !isNew && tenth < 10 * usual; tenth++) {
+		for (const prover of provers) prover.job = { work: 0, done: tenth / 10 / usual };
+		const batch = { miner: 1000, randomness: 'earlier', waiting: [0], startedAt: Infinity, fail: () => undefined };
+		handBack.update([], [batch], (tenth / 10 - usual - 5) * EPOCH_MS);
+	}
+	unproven = Array.from({ length: partitions }, (_, i) => i);
 	for (let tenth = -50; tenth < 800 && unproven.length > 0; epoch = ++tenth / 10) {
 		const isAsking = epoch >= 1 && failedAt === undefined;
 		for (const prover of provers) {
@@ -166,7 +184,6 @@ function play({ usual, partitions = 3, speed = [() => 1], seesChain = true, afte
 			const work = waiting().find((one) => !provers.some(({ job }) => job?.work === one));
 			if (prover.job || work === undefined) continue;
 			prover.job = { work, done: 0 };
-			prover.term++;
 		}
 		const batch = { miner: 1000, randomness: 'r', waiting: waiting(), startedAt: EPOCH_MS, fail };
 		handBack.update([1000], isAsking && unproven.length > 0 ? [batch] : [], epoch * EPOCH_MS);
@@ -187,6 +204,39 @@ test('a deadline goes back only if it would miss the close, and not for the safe
 test('proofs that are a little slower than usual keep the deadline as long as they would land', () => {
 	assert.equal(play({ usual: 22, speed: [() => 22 / 25.5] }), 'proved');
 	assert.equal(play({ usual: 22, speed: [() => 22 / 28] }), 11);
+});
+
+// biome-ignore format: one curve on each line
+const CURVES = {
+	...RECORDED_CURVES,
+	'a slow start': [[0, 0], [0.5, 100], [1, 1000]],
+	'a slow middle': [[0, 0], [0.2, 450], [0.8, 550], [1, 1000]],
+	'a slow end': [[0, 0], [0.5, 900], [1, 1000]],
+	'long steps': [[0, 0], [0.3, 0], [0.3, 50], [0.6, 50], [0.6, 100], [0.8, 100], [0.8, 900], [1, 900]],
+};
+
+for (const [name, curve] of Object.entries(CURVES)) {
+	test(`proofs at their usual pace keep a deadline that just fits: ${name}`, () => {
+		for (const isNew of [false, true]) {
+			assert.equal(play({ usual: 25.5, curve, isNew }), 'proved');
+			assert.equal(play({ usual: 38, partitions: 2, curve, isNew }), 'proved');
+			assert.equal(play({ usual: 22, speed: [() => 22 / 24], curve, isNew }), 'proved');
+		}
+	});
+}
+
+for (const [name, curve] of Object.entries(RECORDED_CURVES)) {
+	test(`a slower proof goes back in time for a fast Lotus: ${name}`, () => {
+		const epoch = play({ usual: 22, speed: [during(46, 80, 1 / 2)], curve });
+		assert.ok(epoch > 46 && epoch <= 53, `at ${epoch}`);
+	});
+}
+
+test('the first proof that a node watches counts as slow only once its usual time is over', () => {
+	const slowed = { usual: 10, speed: [during(1, 80, 1 / 4)] };
+	assert.deepEqual([play(slowed), play({ ...slowed, isNew: true })], [11, 12]);
+	const long = { usual: 22, speed: [() => 1 / 2] };
+	assert.deepEqual([play(long), play({ ...long, isNew: true })], [6, 24]);
 });
 
 test('a later batch starts only when the open one has ended', () => {
