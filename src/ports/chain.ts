@@ -80,6 +80,8 @@ export interface Chain {
 	/** Returns undefined if the message is not in the chain that ends at `at`, even if another message used its nonce. */
 	searchMessage(cid: CidText, at: TipSetKey, lookback: number): Promise<MessageLookup | undefined>;
 	walletHas(address: string): Promise<boolean>;
+	/** Asks only the full node at this URL. Undefined if that is none of ours. */
+	walletHasAt(url: string, address: string): Promise<boolean | undefined>;
 	walletSignMessage(message: Message): Promise<SignedMessage>;
 	close(): Promise<void>;
 }

@@ -53,6 +53,7 @@ import { BulkDecoder } from './rpc/bulk-decoder.ts';
 import { badResponse, rpcError } from './rpc/errors.ts';
 import { openSocket, post } from './rpc/json-rpc.ts';
 import type { Method } from './rpc/methods.ts';
+import { isSameServer } from './rpc/same-server.ts';
 import type { StateSource } from './state-cache.ts';
 
 /** Domain separation tags of randomness (go-state-types `crypto/randomness.go`). */
@@ -436,6 +437,12 @@ export class LotusChain implements StateSource {
 
 	walletHas(address: string): Promise<boolean> {
 		return this.#keyHolders.has(address);
+	}
+
+	async walletHasAt(url: string, address: string): Promise<boolean | undefined> {
+		return this.wallets()
+			.find((wallet) => isSameServer(wallet.url, url))
+			?.has(address);
 	}
 
 	wallets(): readonly FullNodeWallet[] {

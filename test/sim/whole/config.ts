@@ -56,9 +56,9 @@ export async function writeConfig(world: World, machine: Machine): Promise<void>
 	writeFileSync(machine.home.paths.config, machine.layout.runs ? withLoopback(text, machine.host) : text);
 }
 
-/** What `init` learns about lotus-miner's workers with the admin token, which the node does not keep. */
-function writeWorkerList({ callers }: World, { home }: Machine): void {
-	const list = callers
+/** What `init` and `doctor` learn about lotus-miner's workers with the admin token, which the node does not keep. */
+export function workerLists({ callers }: World) {
+	return callers
 		.filter((caller) => caller instanceof LotusMiner && caller.workers.length > 0)
 		.map(({ miners, workers, server }: LotusMiner) => ({
 			miner: miners[0].id,
@@ -72,6 +72,10 @@ function writeWorkerList({ callers }: World, { home }: Machine): void {
 					proofs: kind === 'sealing' ? [] : [kind],
 				})),
 		}));
+}
+
+function writeWorkerList(world: World, { home }: Machine): void {
+	const list = workerLists(world);
 	if (list.length > 0) writeFileSync(join(home.paths.root, 'software-workers.json'), JSON.stringify(list));
 }
 

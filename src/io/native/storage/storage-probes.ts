@@ -32,6 +32,9 @@ export interface Listing {
 	readonly failure: Failure | null;
 }
 
+/** What can keep miner software from a sector that the mesh reads. */
+export type Trait = 'link' | 'no-t_aux';
+
 interface Trace {
 	readonly target: string;
 	/** The first part of the target that could not be looked up. */
@@ -99,6 +102,21 @@ const PROBES = {
 			}),
 		),
 
+	/** For each path, the sector files with this trait, such as `cache/s-t01000-7`. Half of the timeout ends the search. */
+	withTrait: (paths: readonly string[], trait: Trait) =>
+		probeEach(paths, async (path) => {
+			const until = performance.now() + request.timeoutMs / 2;
+			const found: string[] = [];
+			for (const kind of DIRECTORIES.filter((name) => trait === 'link' || name === 'cache')) {
+				for (const entry of await readdir(join(path, kind), { withFileTypes: true }).catch(() => [])) {
+					if (!/^s-[ft]0\d+-\d+$/.test(entry.name) || performance.now() > until) continue;
+					const name = join(kind, entry.name);
+					if (trait === 'link' ? entry.isSymbolicLink() : await lacksTAux(join(path, name))) found.push(name);
+				}
+			}
+			return found;
+		}),
+
 	/** For each path, the name and size of one replica per miner, among the first `maxEntries` entries. */
 	sample: (paths: readonly string[], maxEntries: number) =>
 		probeEach(paths, async (path) => {
@@ -143,6 +161,10 @@ function exists(path: string): Promise<boolean> {
 		() => true,
 		() => false,
 	);
+}
+
+async function lacksTAux(cache: string): Promise<boolean> {
+	return !(await exists(join(cache, 't_aux'))) && exists(join(cache, 'p_aux'));
 }
 
 /** Resolves the parent directory first, and then the last part of the path. It follows at most `links` nested links. */

@@ -4,18 +4,21 @@
  * shows one to paste.
  */
 
+import { join } from 'node:path';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { PROGRAM_KINDS } from '../../../domain/program-kinds.ts';
+import { probeStorage } from '../../../io/native/storage/probe-storage.ts';
 import type { Http } from '../../../ports/http.ts';
 import { listText, minersText } from '../../../text/lists.ts';
 import type { Config } from '../../base/config/config.ts';
-import { programIn } from '../../base/config/resolve/miner-software.ts';
+import { minerSoftwareOf, programIn } from '../../base/config/resolve/miner-software.ts';
 import { servedMiners } from '../../base/config/served-miners.ts';
 import { probeWorkers } from '../../monitoring/observations/miner-software/probes/machine-workers.ts';
 import { probeProgram } from '../../monitoring/observations/miner-software/probes/probe.ts';
 import {
+	beaconFault,
 	fullNodeState,
 	laggingFullNode,
 	type PartState,
@@ -45,7 +48,7 @@ export async function* checkSoftware(
 		checkEntry(record, http, epoch),
 		checkWorkers(record, workersOf(record), http),
 	]);
-	yield* (await Promise.all(checks)).flat();
+	yield* (await Promise.all([...checks, checkIgnoredFiles(config)])).flat();
 	if (config.chain === undefined) return;
 	const withEntry = new Set(records.flatMap(({ miners }) => miners));
 	const served = servedMiners(roster, home.identity.id).map(({ miner }) => miner);
@@ -70,7 +73,7 @@ async function checkEntry(record: Entry, http: Pick<Http, 'post'>, epoch: Promis
 	const faults = [
 		...miners.flatMap((miner) => warningsOf(processState(name, probe, miner, false), subject)),
 		...warningsOf(fullNodeState(PROGRAMS[program], probe), `${subject} (full node)`),
-		...warningsOf({ state: 'works', faults: lags }, ''),
+		...warningsOf({ state: 'works', faults: [...beaconFault(PROGRAMS[program], probe), ...lags] }, ''),
 	];
 	// A dead machine is a fault of each of its miners.
 	const findings = [...new Map(faults.map((fault) => [fault.message, fault])).values()];
@@ -82,6 +85,20 @@ async function checkEntry(record: Entry, http: Pick<Http, 'post'>, epoch: Promis
 		findings.push(missingSetting(message, "Add the program's full node to miner_software.full_nodes"));
 	}
 	return findings.length > 0 ? findings : [ok(`${name} and its full node answer for ${subject}`)];
+}
+
+/** The miner may be taken over, or its software may be older, so these files only warn. */
+async function checkIgnoredFiles(config: Config): Promise<Finding[]> {
+	const paths = config.storage?.paths ?? [];
+	const programs = new Set(minerSoftwareOf(config).map(({ program }) => PROGRAMS[program]));
+	const checks = [...programs]
+		.flatMap(({ ignores }) => ignores ?? [])
+		.map(async ({ trait, reason, advice }) => {
+			const found = await probeStorage('withTrait', [paths, trait]);
+			const files = paths.flatMap((path, index) => found[index]?.map((name) => join(path, name)) ?? []);
+			return files.length === 0 ? [] : warn(`${reason}: ${listText(files, 'files')}`, advice);
+		});
+	return (await Promise.all(checks)).flat();
 }
 
 async function checkWorkers(record: Entry, workers: readonly Worker[], http: Pick<Http, 'post'>): Promise<Finding[]> {

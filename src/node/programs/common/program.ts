@@ -11,6 +11,7 @@ import type { Prices } from '../../../domain/fees.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { PathList, SoftwareTexts } from '../../../domain/setup.ts';
 import type { Challenge } from '../../../domain/work.ts';
+import type { Trait } from '../../../io/native/storage/storage-probes.ts';
 import type { SharedValues } from '../../base/messaging/shared-values.ts';
 import type { ProgramAdapter } from './adapter.ts';
 import type { Discovery } from './discovery.ts';
@@ -66,6 +67,8 @@ export interface Program {
 	// How it sends and pays.
 	/** By default it sends up to this many consecutive partitions in one message. */
 	readonly partitionsPerMessage: number;
+	/** Its messages are signed by another service, so the wallet of its full node needs no key. */
+	readonly hasOwnSigner?: boolean;
 	/** Why its next proof would not land if it were sent now, or null if it would. */
 	paymentFault(payment: Payment): PaymentFault | null;
 	/** The setting that limits the fee of a proof. */
@@ -84,6 +87,8 @@ export interface Program {
 	readonly replaceAdvice?: string;
 	/** What makes it find the sectors that were moved between its stores. Absent if the mesh cannot read its index. */
 	readonly redeclaring?: string;
+	/** The sector files that it ignores although the mesh reads them. */
+	readonly ignores?: { readonly trait: Trait } & Pick<Diagnosis, 'reason' | 'advice'>;
 	/** What makes it request these partitions again. */
 	requestAgain?(challenge: Challenge, partitions: readonly number[]): string;
 	/** What makes it send their finished proofs again. Absent if it keeps trying. */
@@ -157,7 +162,7 @@ export interface Payment extends Accounts {
 export interface PaymentFault extends Diagnosis {
 	readonly sender: string;
 	/** Set for a shortfall that any program would meet. */
-	readonly code?: 'wallet-fee-cap' | 'not-enough-funds';
+	readonly code?: 'wallet-fee-cap' | 'not-enough-funds' | 'wallet-no-key';
 	/** Set if the fault depends on timing, or on a setting that the mesh cannot read. */
 	readonly severity?: 'warning';
 	/** The nonce of a message that must be replaced. */

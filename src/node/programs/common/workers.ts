@@ -45,6 +45,8 @@ export const WorkerList = z.object({
 	workers: z.array(Worker),
 	/** The proofs for which the program also has a worker that shows no address. */
 	hiddenProofs: z.array(ProofKind).optional(),
+	/** The proofs for which the program had no enabled worker, whatever answered at the listed addresses. */
+	missingProofs: z.array(ProofKind).optional(),
 });
 export type WorkerList = z.infer<typeof WorkerList>;
 
@@ -87,12 +89,15 @@ export function workerListOf(values: Pick<SharedValues, 'list'>, miner: ActorId)
 	return pages[0] && { ...pages[0], workers: pages.flatMap(({ workers }) => workers) };
 }
 
-/** Merges a new reading into the shared list, and publishes the result if more than its time has changed. */
-export function shareWorkers(values: Values, reading: WorkerList): void {
+/**
+ * Merges a new reading into the shared list. That of a command is always published, because its time confirms the workers
+ * that have returned. A routine one is published if more than its time has changed.
+ */
+export function shareWorkers(values: Values, reading: WorkerList, kind?: 'routine'): void {
 	const previous = workerListOf(values, reading.miner as ActorId);
 	const list = mergeReading(previous, reading);
-	if (previous !== undefined && isDeepStrictEqual(previous, { ...list, readWallMs: previous.readWallMs })) return;
-	publish(values, list);
+	const isUnchanged = isDeepStrictEqual(previous, { ...list, readWallMs: previous?.readWallMs });
+	if (kind !== 'routine' || !isUnchanged) publish(values, list);
 }
 
 /** Records stores that the program's own process has attached since the last reading, as from a retired worker. */
@@ -119,7 +124,7 @@ function publish(values: Values, list: WorkerList): void {
 function mergeReading(previous: WorkerList | undefined, reading: WorkerList): WorkerList {
 	const previousWorkers = new Map(previous?.workers.map((worker) => [worker.address, worker]));
 	const localStores = reading.localStores.map(storeKey).sort();
-	const { hiddenProofs = [] } = reading;
+	const { hiddenProofs = [], missingProofs = [] } = reading;
 	const coveredProofs = new Set([...hiddenProofs, ...reading.workers.flatMap(({ proofs }) => proofs ?? [])]);
 	// A worker that is silent or forgotten stays responsible for its kinds of proof until another worker computes them.
 	// Being listed does not show that it is still needed: the program lists a killed worker even after its replacement.
@@ -149,5 +154,6 @@ function mergeReading(previous: WorkerList | undefined, reading: WorkerList): Wo
 		localStores,
 		workers,
 		hiddenProofs,
+		missingProofs,
 	};
 }

@@ -60,6 +60,12 @@ export const curio: KnownProgram = {
 	suppliesVanilla: 'always',
 	partitionsPerMessage: 1,
 	paymentFault,
+	// `declareableSectorEntry` in lib/paths/local.go. Only an admin token would tell us the version.
+	ignores: {
+		trait: 'link',
+		reason: 'From v1.29, Curio skips a sector whose file or cache folder is a symbolic link',
+		advice: 'Move those files into the store, or attach the path that holds them to Curio.',
+	},
 	feeSetting: 'Fees.MaxWindowPoStGasFee (and its copy, max_fee_fil in [[miner_software]] or [curio])',
 	takeOverAdvice: 'Once all its miners are active, set EnableWindowPost = false in every layer, and restart Curio.',
 	settingsAdvice: 'Copy its settings into max_fee_fil, maximize_fee_cap and addresses',

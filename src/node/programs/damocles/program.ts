@@ -56,7 +56,13 @@ export const damocles: KnownProgram = {
 	// It still skips the sectors that its own machine cannot see (poster/runner.go:295,824).
 	suppliesVanilla: 'never',
 	partitionsPerMessage: 3,
+	hasOwnSigner: true,
 	paymentFault,
+	ignores: {
+		trait: 'no-t_aux',
+		reason: 'Damocles skips a sector whose cache folder lacks t_aux',
+		advice: 'Restore that file from a backup. Until then, only the mesh can prove those sectors.',
+	},
 	feeSetting: 'GasFeeCap under [Miners.PoSt]',
 	// poster/poster.go:216
 	off: {

@@ -231,13 +231,8 @@ class SetupReader {
 		if (storeIds === undefined || localStores === undefined) return;
 		const { clock, values } = this.#ports;
 		const found = await findWorkers(this.#rpc, storeIds, localStores, signal);
-		shareWorkers(values, {
-			program: 'lotus',
-			miner,
-			readWallMs: clock.wallMs(),
-			localStores: [...localStores],
-			...found,
-		});
+		const reading = { miner, readWallMs: clock.wallMs(), localStores: [...localStores], ...found };
+		shareWorkers(values, { program: 'lotus', ...reading }, 'routine');
 	}
 
 	/** Joins the facts whose change may have outdated the answers to the costly calls. */

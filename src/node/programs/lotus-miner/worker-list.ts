@@ -46,7 +46,7 @@ export async function findWorkers(
 	stores: readonly string[],
 	localStores: readonly string[],
 	signal: AbortSignal,
-): Promise<Pick<WorkerList, 'workers' | 'hiddenProofs'>> {
+): Promise<Pick<WorkerList, 'workers' | 'hiddenProofs' | 'missingProofs'>> {
 	const storesByAddress = new Map<string, string[]>();
 	for (const id of stores.filter((one) => !localStores.includes(one))) {
 		const { URLs, CanSeal, CanStore } = await rpc.call('StorageInfo', [id], StoreInfo, signal);
@@ -67,7 +67,8 @@ export async function findWorkers(
 	// If Lotus counts more workers for a proof than we have found, one of them cannot be probed.
 	const isHidden = (kind: ProofKind): boolean =>
 		enabled[kind].length > workers.filter(({ proofs }) => proofs?.includes(kind)).length;
-	return { workers, hiddenProofs: ProofKind.options.filter(isHidden) };
+	const missingProofs = ProofKind.options.filter((kind) => enabled[kind].length === 0);
+	return { workers, hiddenProofs: ProofKind.options.filter(isHidden), missingProofs };
 }
 
 function addressOf(text: string): string[] {

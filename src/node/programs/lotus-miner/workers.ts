@@ -12,7 +12,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { RpcClient } from '../../../miner-protocols/rpc-client.ts';
 import type { Problem } from '../common/probe-api.ts';
 import { lacksFallback, type ProgramSetup } from '../common/setup.ts';
-import { READ_WORKERS, REPLACED_WORKER_ADVICE, type WorkerList } from '../common/workers.ts';
+import { READ_WORKERS, type WorkerList } from '../common/workers.ts';
 import { TASK_TYPES, WORKER_PREFIX } from './adapter/worker-info.ts';
 
 const PROOF_NAMES = { window: 'WindowPoSt', winning: 'WinningPoSt' };
@@ -60,10 +60,11 @@ export function missingWorker(setup: ProgramSetup, kind: Kind): Problem | undefi
 		? 'its own prover cannot read the sectors on its storage workers'
 		: `DisableBuiltin${proof} is set`;
 	const where = workerHosts.length > 0 ? ` on ${workerHosts.join(' or ')}` : '';
-	const afterChange = setup.workers === undefined ? '' : ` ${REPLACED_WORKER_ADVICE}`;
+	const afterChange =
+		setup.workers === undefined ? '' : ` Only an admin token tells that to the mesh, so then run ${READ_WORKERS}.`;
 	return {
 		title: `lotus-miner has no ${proof} worker`,
-		reason: `lotus-miner needs a ${proof} worker, because ${need}. None is connected${where}.`,
+		reason: `lotus-miner needs a ${proof} worker, because ${need}. None is known to be connected${where}.`,
 		advice: `Start the lotus-worker for ${proof}${where}, and check that \`lotus-miner proving workers\` shows it.${afterChange}`,
 		sparesBlocks: kind === 'window',
 		skipped: setup.remoteSectors,
@@ -87,7 +88,7 @@ export function unwatchedWorkers(setup: ProgramSetup, hasSectorsElsewhere: boole
 	return sentences.length === 0 ? [] : [...sentences, LEARN];
 }
 
-/** If the list has no worker for this proof, we only say so and raise no alarm: one may have been added since. */
+/** A list of release 0.17 does not say whether lotus-miner lacked a worker for this proof, so we raise no alarm for that. */
 function whyUnwatched({ workers, hiddenProofs }: WorkerList, kind: Kind): string[] {
 	const proof = PROOF_NAMES[kind];
 	if (hiddenProofs?.includes(kind))

@@ -1,7 +1,11 @@
 /** The miner software loses one of its parts, while the mesh keeps all of its own. */
+import { workerLists } from '../config.ts';
 import type { Layout } from '../layout.ts';
+import { LotusWorker } from '../programs/lotus-worker.ts';
 import type { Caller } from '../programs/program.ts';
 import type { Repair } from './fault.ts';
+
+const DOCTOR_MS = 10_000;
 
 /** Of several processes on one machine, the name stands for the first. */
 export const partsOf = ({ softwareMachines = [] }: Layout): string[] => [
@@ -30,7 +34,18 @@ export function neededParts(layout: Layout): string[] {
 	return partsOf({ ...layout, softwareMachines: needed });
 }
 
+/** After the start of a PoSt worker, the operator runs `doctor` with the admin token, as the page says. */
 export function killPart(caller: Caller, name: string): Repair {
-	caller.part(name).kill();
-	return () => caller.part(name).start();
+	const { world } = caller;
+	const part = caller.part(name);
+	part.kill();
+	const readWorkers = (): void => {
+		const [node] = world.running;
+		if (node === undefined) part.clock.after(DOCTOR_MS, readWorkers);
+		else node.post('/software/workers', { lists: workerLists(world) }).catch(() => undefined);
+	};
+	return () => {
+		part.start();
+		if (part instanceof LotusWorker && part.kind !== 'sealing') part.clock.after(DOCTOR_MS, readWorkers);
+	};
 }

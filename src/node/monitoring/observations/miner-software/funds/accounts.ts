@@ -41,6 +41,13 @@ interface Key {
 	readonly isInWallet: boolean;
 }
 
+interface KnownKey extends Key {
+	/** The wallet's last answer was "no". */
+	readonly isDenied: boolean;
+	readonly askedEpoch: number;
+	readonly pauseEpochs: number;
+}
+
 /** The owner that sent the latest proofs of a miner, whose actor id is the subject. It outlasts a restart. */
 const SIGNING_OWNER: ValueType<string> = { name: 'signing-owner', schema: z.string(), epochs: 2 * 2_880, renew: false };
 
@@ -56,7 +63,7 @@ export class AccountReader {
 	 */
 	readonly #ownerNonces = new Map<ActorId, { readonly close: number; readonly nonce: number }>();
 	/** By ID address. A key address never changes. An account without one is looked up again after `pauseEpochs`. */
-	readonly #keys = new Map<string, Key & { readonly askedEpoch: number; readonly pauseEpochs: number }>();
+	readonly #keys = new Map<string, KnownKey>();
 	/** The miners for which this node publishes `WALLET_KEYS`. One leaves when our wallet loses its worker's key. */
 	readonly #sharedWallets = new Set<ActorId>();
 	/** The last epoch in which the wallet refused our token. */
@@ -95,6 +102,11 @@ export class AccountReader {
 		return { owner: find(owner), worker: find(worker), controls };
 	}
 
+	/** True if our full node's wallet has denied the key of each of these accounts. */
+	areAllDenied(accounts: readonly Account[]): boolean {
+		return accounts.every(({ address, key }) => key === address || this.#keys.get(address)?.isDenied);
+	}
+
 	/** Resolves addresses to ID addresses, and leaves out those that the chain does not know. */
 	async ids(addresses: readonly string[], at: TipSetKey): Promise<string[]> {
 		const ids = await Promise.all(addresses.map((address) => unlessRefused(this.#chain.lookupId(address, at))));
@@ -113,9 +125,11 @@ export class AccountReader {
 		if (isPosterError(answer, 'chain-permission')) this.#refusedEpoch = epoch;
 		const found = { key, isInWallet: typeof answer === 'boolean' ? answer : cached?.isInWallet === true };
 
+		const isDenied = typeof answer === 'boolean' ? !answer : cached?.isDenied === true;
+
 		const pauseEpochs = Math.min(MAX_KEY_RETRY_EPOCHS, 4 * (cached?.pauseEpochs ?? 1));
 		const lastLookup = isCacheValid ? cached : { askedEpoch: epoch, pauseEpochs };
-		setBounded(this.#keys, id, { ...lastLookup, ...found }, MAX_ACCOUNTS);
+		setBounded(this.#keys, id, { ...lastLookup, ...found, isDenied }, MAX_ACCOUNTS);
 		return found;
 	}
 

@@ -1,5 +1,5 @@
 /**
- * Raises `sender-refused` if the miner software could not pay for a proof now, so that the operator can act before
+ * Raises `sender-refused` if the miner software could not sign or pay for a proof now, so that the operator can act before
  * the next deadline. Each program's rules for paying are in programs/.
  *
  * Invariant: a failed read of the chain neither raises nor clears the alarm.
@@ -19,26 +19,30 @@ import { expected, isPosterError } from '../../../../../domain/errors.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
 import { limits } from '../../../../../domain/limits.ts';
 import type { Challenge } from '../../../../../domain/work.ts';
-import type { Program } from '../../../../programs/common/program.ts';
+import type { Needs } from '../../../../base/node-base.ts';
+import type { Accounts, PaymentFault, Program } from '../../../../programs/common/program.ts';
 import { setupsIn } from '../../../../programs/common/setup.ts';
 import { unprovenIn } from '../deadlines/activity.ts';
 import type { SoftwareSources } from '../deadlines/deadline-watch.ts';
 import { usualMargin } from '../deadlines/usual-time.ts';
 import { findSoftware } from '../find-software.ts';
+import { targetsOf } from '../probes/probe.ts';
 import { AccountReader } from './accounts.ts';
 
 /** The epochs between two checks of a miner. */
 const CHECK_EPOCHS = 4;
 
+type Sources = SoftwareSources & Needs<'settings'>;
+
 export class SoftwareFunds {
-	readonly #sources: SoftwareSources;
+	readonly #sources: Sources;
 	readonly #accounts: AccountReader;
 	/** Each miner's last completed check, until it is no longer watched. `facts` is null if the software can pay. */
 	readonly #checked = new Map<ActorId, { readonly epoch: number; readonly facts: Facts<'sender-refused'> | null }>();
 	/** The last epoch in which a check found that the miner's software could not pay. */
 	readonly #unpaidEpochs = new Map<ActorId, number>();
 
-	constructor(sources: SoftwareSources) {
+	constructor(sources: Sources) {
 		this.#sources = sources;
 		this.#accounts = new AccountReader(sources.chain, sources.values);
 	}
@@ -58,6 +62,7 @@ export class SoftwareFunds {
 		// A low limit, low funds and unsent proofs need different repairs, so one that follows another is a new incident.
 		const subjectOf = ({ miner, code, deadline }: Facts<'sender-refused'>): string => {
 			if (deadline !== undefined) return `${miner} deadline ${deadline}`;
+			if (code === 'wallet-no-key') return `${miner} (keys)`;
 			return code === 'wallet-fee-cap' ? `${miner} (fee limit)` : miner;
 		};
 		this.#sources.alarms.replace('sender-refused', new Map(faults.map((facts) => [subjectOf(facts), facts])));
@@ -77,12 +82,14 @@ export class SoftwareFunds {
 		const livePartitions = state.deadlines.map(
 			({ partitions }) => partitions.filter(({ live }) => live.size > 0).length,
 		);
-		const fault = program.paymentFault({
-			...accounts,
-			setup: { ...setup, reserved, ...(senders && { senders }) },
-			prices: view,
-			partitions: Math.max(1, ...livePartitions),
-		});
+		const fault =
+			(await this.#keyFault(view.miner, program, accounts)) ??
+			program.paymentFault({
+				...accounts,
+				setup: { ...setup, reserved, ...(senders && { senders }) },
+				prices: view,
+				partitions: Math.max(1, ...livePartitions),
+			});
 		if (fault === null) return this.#afterRepair(view, program);
 		// A fault with a severity is only a warning. With a low fee limit the message is sent too, and waits in the mpool.
 		const failsToSend = fault.severity === undefined && fault.code !== 'wallet-fee-cap';
@@ -90,6 +97,34 @@ export class SoftwareFunds {
 		const resend = failsToSend ? unsentIn(view, program)?.advice : undefined;
 		const advice = resend === undefined ? fault.advice : `${fault.advice} ${resend}`;
 		return { ...fault, advice, component: 'caller-sender', miner: minerAddress(view.miner) };
+	}
+
+	/**
+	 * A full node of ours needs none of the miner's keys. But if the software's entry names the same one, that software
+	 * signs there. We ask that very wallet, because the denial may have come from a fallback.
+	 */
+	async #keyFault(
+		miner: ActorId,
+		program: Program,
+		{ owner, worker, controls }: Accounts,
+	): Promise<PaymentFault | null> {
+		const { settings, chain } = this.#sources;
+		const accounts = [worker, owner, ...controls];
+		if (program.hasOwnSigner || !this.#accounts.areAllDenied(accounts)) return null;
+		const record = settings.current.minerSoftware?.find(({ miners }) => miners.includes(miner));
+		const [daemon] = record === undefined ? [] : targetsOf(record).fullNodes;
+		const keys = accounts.flatMap(({ address, key }) => (key === address ? [] : key));
+		if (daemon === undefined || keys.length === 0) return null;
+		const answers = await Promise.all(keys.map((key) => chain.walletHasAt(daemon.href, key).catch(expected)));
+		const hadNoKey = this.#checked.get(miner)?.facts?.code === 'wallet-no-key';
+		if (!answers.every((answer) => (isPosterError(answer) ? hadNoKey : answer === false))) return null;
+		const { host } = new URL(daemon.label);
+		return {
+			code: 'wallet-no-key',
+			sender: worker.address,
+			reason: `${program.name} cannot sign a proof or a block. The wallet of its full node on ${host} has no key of the miner's worker, owner or control addresses.`,
+			advice: `Import the miner's keys into the full node on ${host}, beginning with that of the worker ${worker.key}. If ${program.name} uses another full node now, correct full_nodes in its [[miner_software]] entry.`,
+		};
 	}
 
 	/**

@@ -14,11 +14,13 @@
 
 import { expected, isPosterError } from '../../../../../domain/errors.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
+import { limits } from '../../../../../domain/limits.ts';
 import type { RpcTarget } from '../../../../../miner-protocols/rpc-client.ts';
 import type { MinerSoftware } from '../../../../base/config/resolve/miner-software.ts';
 import { pagesOf } from '../../../../base/messaging/pages.ts';
 import type { Needs } from '../../../../base/node-base.ts';
 import { PROGRAMS } from '../../../../programs/index.ts';
+import { otherSenderNotes } from '../other-sender.ts';
 import { type Redate, staleDates } from '../stale-dates.ts';
 import type { ProbedWorker, ProbedWorkers } from './machine-workers.ts';
 import { type Cluster, MACHINES, type SharedMachine, storeKey } from './machines.ts';
@@ -52,7 +54,7 @@ export class MachineWatch {
 	async describe(
 		record: MinerSoftware,
 		servers: readonly Server[],
-		{ localStores, workers }: ProbedWorkers,
+		{ localStores, workers, readWallMs }: ProbedWorkers,
 		signal: AbortSignal,
 	): Promise<SharedMachine[]> {
 		const previousByAddress = new Map(
@@ -88,7 +90,9 @@ export class MachineWatch {
 			const isUp = problem === undefined;
 			// A worker joins the list only once it has answered, because it may be in a network that we cannot reach.
 			const before = previousByAddress.get(address) ?? (isUp ? newMachine(address) : undefined);
-			return before === undefined ? [] : [{ ...this.#withState(before, isUp), stores, workerFor: proofs ?? [] }];
+			if (before === undefined) return [];
+			const machine = { ...this.#withState(before, isUp), stores, workerFor: proofs ?? [] };
+			return [this.#withDoubt(machine, record, readWallMs)];
 		};
 		return [...(await Promise.all(servers.map(describeServer))), ...workers.flatMap(describeWorker)];
 	}
@@ -126,6 +130,18 @@ export class MachineWatch {
 			...(hasGap && { watchedEpoch: epoch }),
 			...(session !== undefined && { session }),
 		};
+	}
+
+	/** Keeps a worker's `doubtedListMs`. */
+	#withDoubt(worker: SharedMachine, { miners }: MinerSoftware, readWallMs: number | undefined): SharedMachine {
+		const { core, values } = this.#ports;
+		const { doubtedListMs, ...undoubted } = worker;
+		const changedEpoch = worker.failedEpoch ?? Infinity;
+		const hasPaged = !worker.isUp && core.epoch() - changedEpoch >= limits.restartEpochs;
+		if (hasPaged && readWallMs !== undefined) return { ...worker, doubtedListMs: readWallMs };
+		if (doubtedListMs === undefined || !worker.isUp || worker.workerFor?.includes('winning')) return worker;
+		const notes = (miners ?? []).flatMap((miner) => otherSenderNotes(values, miner));
+		return notes.some(({ landedEpoch = -1 }) => landedEpoch > changedEpoch) ? undoubted : worker;
 	}
 
 	#previous(): readonly Cluster[] {

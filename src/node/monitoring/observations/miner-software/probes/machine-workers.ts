@@ -50,6 +50,8 @@ export interface ProbedWorkers {
 	/** The stores of the program's own process. Undefined without a list of workers. */
 	readonly localStores: string[] | undefined;
 	readonly workers: readonly ProbedWorker[];
+	/** When that list was read. */
+	readonly readWallMs?: number;
 }
 
 /** The workers whose death could cost something. One that has only empty stores, and makes no proofs, is left out. */
@@ -96,7 +98,8 @@ export function workersOf(
 	const isBesideProgram = isLoopback(host) || machine.addresses().includes(host);
 	const sectors = summaries.find(({ minerId }) => minerId === miner);
 	const isAddressable = ({ address }: Worker): boolean => isBesideProgram || !isLoopback(splitAddress(address).host);
-	return { localStores: list.localStores, workers: neededWorkers(list, sectors).filter(isAddressable) };
+	const { localStores, readWallMs } = list;
+	return { localStores, readWallMs, workers: neededWorkers(list, sectors).filter(isAddressable) };
 }
 
 export function probeWorkers(
@@ -125,7 +128,7 @@ export function probeWorkers(
  */
 export function withProbedWorkers(
 	setup: ProgramSetup,
-	machines: readonly Pick<SoftwareMachine, 'address' | 'isUp'>[],
+	machines: readonly Pick<SoftwareMachine, 'address' | 'isUp' | 'doubtedListMs'>[],
 	sectors: Sectors,
 ): ProgramSetup {
 	const list = setup.workers;
@@ -139,10 +142,13 @@ export function withProbedWorkers(
 		// The program's built-in prover does not read other machines, so it is no help if sectors are stored there.
 		const hasBuiltin = hasRemoteSectors ? false : setup[kind].hasBuiltin;
 		const workerHosts = list.workers.flatMap(({ address, proofs }) => (proofs?.includes(kind) ? address : []));
+		if (list.missingProofs?.includes(kind)) return { hasBuiltin, otherWorkers: 0, workerHosts };
 		const probesOf = (address: string): typeof machines => machines.filter((one) => one.address === address);
 		const areAllWatched = !list.hiddenProofs?.includes(kind) && workerHosts.every((one) => probesOf(one).length > 0);
 		if (workerHosts.length === 0 || !areAllWatched) return { ...setup[kind], hasBuiltin };
-		const running = workerHosts.filter((address) => probesOf(address).some(({ isUp }) => isUp));
+		const running = workerHosts.filter((address) =>
+			probesOf(address).some(({ isUp, doubtedListMs = -1 }) => isUp && list.readWallMs > doubtedListMs),
+		);
 		return { hasBuiltin, otherWorkers: running.length, workerHosts };
 	};
 	return { ...setup, hasRemoteSectors, window: proversFor('window'), winning: proversFor('winning') };

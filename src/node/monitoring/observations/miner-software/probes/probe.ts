@@ -11,10 +11,11 @@
 import { readInteger, readObject } from '../../../../../codec/json-read.ts';
 import { expected, isPosterError, type PosterError } from '../../../../../domain/errors.ts';
 import { limits } from '../../../../../domain/limits.ts';
+import { isMissingMethod } from '../../../../../io/chain/rpc/errors.ts';
 import { decodeResponse } from '../../../../../io/chain/rpc/responses.ts';
 import { postToFullNode } from '../../../../../io/chain/rpc/rpc-request.ts';
 import type { RpcTarget } from '../../../../../miner-protocols/rpc-client.ts';
-import type { Http } from '../../../../../ports/http.ts';
+import { type Http, ResponseTooLate } from '../../../../../ports/http.ts';
 import type { MinerSoftware } from '../../../../base/config/resolve/miner-software.ts';
 import { rpcTargets } from '../../../../base/config/resolve/software-targets.ts';
 import type { ApiAnswer, Problem } from '../../../../programs/common/probe-api.ts';
@@ -27,6 +28,8 @@ export interface Server extends ApiAnswer {
 	readonly isRefusing?: boolean;
 	/** The head of a full node that has answered. */
 	readonly height?: number;
+	/** Why that full node cannot get the beacon entry for the next block. */
+	readonly beaconError?: string;
 }
 
 export interface Probe {
@@ -35,7 +38,12 @@ export interface Probe {
 }
 
 /** By URL. Forty lotus-miners often use one daemon, so the probes of one round share its answer. */
-export type Heads = Map<string, Promise<number | PosterError>>;
+export type Heads = Map<string, Promise<Head | PosterError>>;
+
+type Head = Pick<Server, 'height' | 'beaconError'>;
+
+/** The entry exists already, and a block must be mined within seconds. */
+const BEACON_MS = 5_000;
 
 /** Throws `config-invalid` if the record names an environment variable that is not set. */
 export function targetsOf({ api, fullNodes }: MinerSoftware): Record<keyof Probe, RpcTarget[]> {
@@ -62,9 +70,9 @@ export async function probeProgram(
 	};
 	const askFullNode = async (target: RpcTarget): Promise<Server> => {
 		const { host } = new URL(target.label);
-		const call = heads.getOrInsertComputed(target.href, () => askHeight(target, http, signal).catch(expected));
+		const call = heads.getOrInsertComputed(target.href, () => askHead(target, http, signal).catch(expected));
 		const head = await call;
-		if (!isPosterError(head)) return { host, height: head };
+		if (!isPosterError(head)) return { host, ...head };
 		const advice = `Start or repair the full node on ${host}.`;
 		return failedServer(host, head, { title: `${name} cannot use its full node`, advice });
 	};
@@ -76,11 +84,21 @@ export async function probeProgram(
 	return { machines, fullNodes };
 }
 
-async function askHeight(target: RpcTarget, http: Pick<Http, 'post'>, signal: AbortSignal): Promise<number> {
-	const method = 'ChainHead';
-	const bounds = { maxBytes: limits.chainAnswerBytes, timeoutMs: limits.adapterCallMs };
-	const body = await postToFullNode(http, { ...target, method, params: [], ...bounds }, signal);
-	return decodeResponse(body, method, (head) => readInteger(readObject(head, 'head')['Height'], 'head.Height'));
+/**
+ * A full node can sync from its peers without reaching drand. But a new block needs the next epoch's beacon entry, which
+ * is not on the chain yet (`StateGetBeaconEntry` in Lotus's node/impl/full/state.go).
+ */
+async function askHead(target: RpcTarget, http: Pick<Http, 'post'>, signal: AbortSignal): Promise<Head> {
+	const call = async <T>(method: string, params: unknown[], timeoutMs: number, read: (result: unknown) => T) => {
+		const request = { ...target, method, params, timeoutMs, maxBytes: limits.chainAnswerBytes };
+		return decodeResponse(await postToFullNode(http, request, signal), method, read);
+	};
+	const readHeight = (head: unknown): number => readInteger(readObject(head, 'head')['Height'], 'head.Height');
+	const height = await call('ChainHead', [], limits.adapterCallMs, readHeight);
+	const error = await call('StateGetBeaconEntry', [height + 1], BEACON_MS, () => undefined).catch(expected);
+	// A gateway that refuses the method or limits our rate says nothing about drand.
+	const hasFailed = error?.code === 'chain-rpc' ? !isMissingMethod(error) : error?.cause instanceof ResponseTooLate;
+	return { height, ...(error && hasFailed && { beaconError: error.message }) };
 }
 
 function failedServer(host: string, error: PosterError, outage: Omit<Problem, 'reason'>): Server {

@@ -89,13 +89,14 @@ export function skipFacts(results: readonly Result[], { reason, advice }: Fault)
 }
 
 /** The program still sends its proofs, so the miners stay safe. */
-export function blockFacts(results: readonly Result[], { reason, advice }: Fault): Facts<'miner-software-down'> {
+export function blockFacts(results: readonly Result[], fault: Fault): Facts<'miner-software-down'> {
+	const { reason, advice, stopsBlocks } = fault;
 	const { record } = results[0] as Result;
 	return {
 		component: 'block',
 		miner: addressesIn(results),
 		title: `${PROGRAMS[record.program].name} mines no blocks`,
-		reason: `${reason} No other machine runs WinningPoSt.`,
+		reason: stopsBlocks ? reason : `${reason} No other machine runs WinningPoSt.`,
 		advice,
 		graceEpochs: limits.restartEpochs,
 	};

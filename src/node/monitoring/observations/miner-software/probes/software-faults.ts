@@ -30,6 +30,8 @@ export interface Fault extends Problem {
 	readonly isStalled?: boolean;
 	/** The full node's head moves, but stays so many epochs behind. */
 	readonly epochsBehind?: number;
+	/** The full node serves proofs, but no block can be mined on it. */
+	readonly stopsBlocks?: boolean;
 	/** The program itself cannot use the server, so it does not help that a member can. */
 	readonly isSelfReported?: boolean;
 	/** A worker that only serves stores. It may have been retired, so it counts only if sectors are lost with it. */
@@ -135,6 +137,23 @@ export function laggingFullNode(
 		reason: `The full node on ${inUse.host} is ${epochsBehind} epochs behind another one, so the blocks that ${name} mines on it are lost.`,
 		advice: `Check the load, the disk and the peers of the full node on ${inUse.host}, or give ${name} one that is in sync.`,
 	};
+}
+
+/** The full node on which the program mines, if it cannot reach drand. Curio can move to any other that does. */
+export function beaconFault({ name, usesFirstFullNode }: KnownProgram, { machines, fullNodes }: Probe): Fault[] {
+	const working = fullNodes.filter(({ problem }) => problem === undefined).slice(0, usesFirstFullNode ? 1 : Infinity);
+	const [inUse] = working;
+	const minesNothing = machines.length > 0 && machines.every(({ minesBlocks }) => minesBlocks === false);
+	if (inUse === undefined || minesNothing || working.some(({ beaconError }) => beaconError === undefined)) return [];
+	return [
+		{
+			host: inUse.host,
+			stopsBlocks: true,
+			title: `The full node of ${name} cannot reach drand`,
+			reason: `The full node on ${inUse.host} gets no beacon entry from drand, and every new block needs one: ${inUse.beaconError}.`,
+			advice: `Let the full node on ${inUse.host} reach drand's servers over HTTPS. Check its firewall, its DNS and its log.`,
+		},
+	];
 }
 
 /** Adds the workers that this node has seen before, and that do not answer now. */

@@ -13,7 +13,18 @@ import { UNKNOWN_SETUP } from '../../../../../../../src/node/programs/common/set
 const DEFAULTS = { maximizesCap: true };
 
 /** `fil` has the balances. `wallet` lists the keys in the full node, or is null if our token may not ask for them. */
-function watch(caller, setup, fil, { wallet = ['f01', 'f02', 'f03', 'f04'], baseFee = 100n, partitions = 1 } = {}) {
+function watch(
+	caller,
+	setup,
+	fil,
+	{
+		wallet = ['f01', 'f02', 'f03', 'f04'],
+		baseFee = 100n,
+		partitions = 1,
+		daemon = 'other:1234',
+		ownWallet = wallet,
+	} = {},
+) {
 	let epoch = 0;
 	let raised = new Map();
 	const funds = new SoftwareFunds({
@@ -23,7 +34,9 @@ function watch(caller, setup, fil, { wallet = ['f01', 'f02', 'f03', 'f04'], base
 			lookupId: async (address) => address.replace('key-', ''),
 			walletHas: async (key) =>
 				wallet?.includes(key.slice(4)) ?? Promise.reject(new PosterError('chain-permission', 'no')),
+			walletHasAt: async (url, key) => (url.includes('ours') ? ownWallet.includes(key.slice(4)) : undefined),
 		},
+		settings: { current: { minerSoftware: [{ miners: [1000], api: [], fullNodes: [{ url: `http://${daemon}` }] }] } },
 		health: {
 			state: () => ({
 				info: { owner: 'f01', worker: 'f02', controlAddresses: ['f03', 'f04'] },
@@ -58,6 +71,11 @@ for (const [name, expected, ...setup] of [
 	['Lotus with DisableOwnerFallback', 'critical f02', 'lotus', { ...DEFAULTS, usesOwner: false }, { f01: 100, f02: 1 }],
 	['Lotus without the key of its rich control address', 'critical f02', 'lotus', DEFAULTS, { f03: 100, f02: 1 }, { wallet: ['f02'] }],
 	["Lotus on another full node than the mesh's", undefined, 'lotus', DEFAULTS, { f03: 100 }, { wallet: [] }],
+	['Lotus on our full node, which has lost its keys', 'critical f02', 'lotus', DEFAULTS, { f03: 100 }, { wallet: [], daemon: 'ours:1234' }],
+	['Lotus on our full node, which has only a control key', undefined, 'lotus', DEFAULTS, { f03: 100 }, { wallet: ['f03'], daemon: 'ours:1234' }],
+	['Lotus on our first full node, while we follow one without keys', undefined, 'lotus', DEFAULTS, { f03: 100 }, { wallet: [], ownWallet: ['f02'], daemon: 'ours:1234' }],
+	['Lotus on our full node, whose wallet we may not ask', undefined, 'lotus', DEFAULTS, { f03: 100 }, { wallet: null, daemon: 'ours:1234' }],
+	['Damocles on our full node, which needs no key', undefined, 'damocles', {}, { f03: 100 }, { wallet: [], daemon: 'ours:1234' }],
 	['Curio with one poor control address of two', 'critical f04', 'curio', DEFAULTS, { f03: 100, f04: 2 }],
 	['Curio that reserves its poor control address for sealing', undefined, 'curio', { ...DEFAULTS, reserved: ['key-f04'] }, { f03: 100, f04: 2 }],
 	['Curio without MaximizeFeeCap', undefined, 'curio', { maximizesCap: false }, { f03: 2 }],

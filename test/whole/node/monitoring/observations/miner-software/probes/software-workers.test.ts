@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { workerLists } from '../../../../../../sim/whole/config.ts';
 import { type Layout, type MachineLayout, range, type SoftwareMachine } from '../../../../../../sim/whole/layout.ts';
 import type { LotusMiner } from '../../../../../../sim/whole/programs/lotus.ts';
 import { epochsOf } from '../../../../../../sim/whole/steps/deadline-steps.ts';
@@ -57,6 +58,10 @@ async function faultsAfterDeadline(world: World): Promise<number[]> {
 	return world.chain.faults(1000);
 }
 
+/** Gives the node what `doctor` reads with the admin token. */
+const runDoctor = (world: World, more = {}) =>
+	world.machine('one').post('/software/workers', { lists: workerLists(world).map((list) => ({ ...list, ...more })) });
+
 /** Starts the worker that the fix names. */
 function follow(world: World, text: string): void {
 	const [, name] = /^Fix: Start the lotus-worker (?:for \w+ )?on (\w+)\.invalid:3456/m.exec(text) ?? assert.fail(text);
@@ -72,10 +77,40 @@ for (const name of ['store', 'gpu']) {
 		const { stdout } = await world.machine('one').cli('doctor');
 		assert.match(stdout, new RegExp(`lotus-worker on\\s+${name}.invalid:3456\\s+failed`));
 		follow(world, text);
+		if (name === 'gpu') {
+			// A worker that was started without --windowpost would give the same answer.
+			await expectNone(world, 6);
+			await runDoctor(world, { missingProofs: ['window'] });
+			await expectNone(world, 6);
+			await runDoctor(world);
+		}
 		await expectNext(world, 'resolved miner-software-down');
 		assert.deepEqual(await faultsAfterDeadline(world), []);
 	});
 }
+
+test("without `doctor`, the page for a PoSt worker ends with lotus-miner's next proof", LONG, async () => {
+	using world = await start();
+	lotusOf(world).part('gpu').kill();
+	follow(world, (await expectNext(world, 'critical miner-software-down')).text);
+	await expectNone(world, open - world.chain.height);
+	assert.deepEqual(await faultsAfterDeadline(world), []);
+	await expectNext(world, 'resolved miner-software-down');
+});
+
+test(
+	'a short restart of a PoSt worker pages nobody, unless `doctor` finds that lotus-miner lacks it',
+	LONG,
+	async () => {
+		using world = await start();
+		lotusOf(world).part('gpu').kill();
+		await world.epochs(7);
+		lotusOf(world).part('gpu').start();
+		await expectNone(world, 20);
+		await runDoctor(world, { missingProofs: ['window'] });
+		assert.match((await expectNext(world, 'critical miner-software-down')).text, /has no WindowPoSt worker/);
+	},
+);
 
 test('the last of 200 workers with 60 stores each is watched too', LONG, async () => {
 	const others = range(199).map((i) => ({ name: `w${i}`, stores: range(60).map((n) => `/w${i}/${n}`) }));
