@@ -26,26 +26,28 @@ export interface Cell {
 }
 
 export const [OPEN, CLOSE] = [20, 80];
+/** Standby's usual time, and the start of the safety margin. */
+const [STANDBY_EPOCH, MARGIN_EPOCH] = [CLOSE - 20, CLOSE - 8];
 /** A deadline has this many partitions for each prover. They are also one batch of lotus-miner or Damocles. */
 export const PARTITIONS_PER_PROVER = 3;
 /** The time of one proof in the mesh. With `in-margin`, the last one ends inside the safety margin. */
-const PROOF_EPOCHS = { easy: 4, medium: 10, tight: 22, 'in-margin': 24, overloaded: 30 };
+const PROOF_EPOCHS = { easy: 4, medium: 10, tight: 22, 'in-margin': 24, 'just-fits': 25, overloaded: 30 };
 /** When the miner software's own prover ends a deadline. A slow one ends after standby's usual time. */
-export const OWN_END_EPOCH = { 'own-fast': 26, 'own-slow': 64, 'own-too-slow': 90 };
+export const OWN_END_EPOCH = { 'own-fast': 26, 'own-slow': 64, 'own-late': 69, 'own-too-slow': 90 };
 
 /**
- * The values that each circumstance can have, in the order of a name. An undefined one has no word. A second
+ * The values that are drawn for each circumstance, in the order of a name. An undefined one has no word. A second
  * deadline doubles a cell's cost, so it is drawn less often.
  */
 export function circumstancesOf({ step, failure }: Pick<Cell, 'step' | 'failure'>): Record<string, readonly string[]> {
 	const { programs, mode, hasNoFallback } = STEPS[step];
 	const { variants = [undefined], part } = FAILURES[failure];
 	// Healthy software proves in time, unless it is attached.
-	const ownSpeeds = mode === 'watch' ? Object.keys(OWN_END_EPOCH) : ['own-fast', 'own-slow'];
+	const ownSpeeds = ['own-fast', 'own-slow', ...(mode === 'watch' ? ['own-too-slow'] : [])];
 	return {
 		variant: variants,
 		program: programs,
-		load: Object.keys(PROOF_EPOCHS),
+		load: ['easy', 'medium', 'tight', 'in-margin', 'overloaded'],
 		own: hasNoFallback ? [undefined] : ownSpeeds,
 		provers: [undefined, 'two-provers'],
 		damage: [undefined, 'bad-sector', 'dead-partition'],
@@ -64,7 +66,9 @@ export function cellOf(name: string): Cell | undefined {
 	const [step, failure, moment, ...words] = name.split('/');
 	if (!Object.hasOwn(STEPS, step) || !Object.hasOwn(FAILURES, failure) || !/^-?\d+$/.test(moment)) return undefined;
 	const cell = { step, failure, moment: Number(moment) } as Cell;
-	for (const [key, values] of Object.entries(circumstancesOf(cell))) {
+	const circumstances = { ...circumstancesOf(cell), load: Object.keys(PROOF_EPOCHS) };
+	if (!STEPS[step].hasNoFallback) circumstances.own = Object.keys(OWN_END_EPOCH);
+	for (const [key, values] of Object.entries(circumstances)) {
 		cell[key] = values.find((value) => words.includes(value));
 		if (!values.includes(cell[key])) return undefined;
 	}
@@ -89,4 +93,28 @@ export function meshEndEpoch({ step, program, load }: Cell): number {
 export function softwareEndEpoch(cell: Cell): number {
 	const isServed = STEPS[cell.step].mode === 'watch' && meshEndEpoch(cell) < CLOSE;
 	return isServed ? Math.max(OPEN + 4, meshEndEpoch(cell)) : (OWN_END_EPOCH[cell.own] ?? Infinity);
+}
+
+/** When the last proof would be sent if nothing failed. */
+export function sendEpoch(cell: Cell): number {
+	const { mode, sendsFirst } = STEPS[cell.step];
+	// A dead partition saves a round, unless two provers share the five others.
+	const sharesFive = cell.provers && proofEpochsOf(cell) === PROOF_EPOCHS[cell.load];
+	const savedEpochs = cell.damage === 'dead-partition' && !sharesFive ? proofEpochsOf(cell) : 0;
+	const meshEnd = meshEndEpoch(cell) - savedEpochs;
+	if (mode === 'watch') return meshEndEpoch(cell) < CLOSE ? Math.max(OPEN + 4, meshEnd) : softwareEndEpoch(cell);
+	const turn = mode === 'standby' && !sendsFirst ? STANDBY_EPOCH : OPEN + 1;
+	// The damage is in the first of two batches, so a hold ends halfway, when the software has sent that one.
+	const hasTwoBatches = cell.provers && cell.program !== 'curio';
+	const halfway = hasTwoBatches ? (START_EPOCHS[cell.program] + softwareEndEpoch(cell)) / 2 : Infinity;
+	return Math.min(softwareEndEpoch(cell), Math.max(turn, Math.min(holdEndEpoch(cell), halfway), meshEnd));
+}
+
+/** The mesh holds a batch that lacks sectors, as long as it expects a better one from the software. */
+function holdEndEpoch({ step, program, damage }: Cell): number {
+	if (damage === undefined || step === 'taken-over') return 0;
+	if (damage === 'bad-sector') return ['standby', 'sending-first'].includes(step) ? MARGIN_EPOCH : STANDBY_EPOCH;
+	// Curio sends each partition alone.
+	if (program === 'curio') return 0;
+	return step === 'taken-over-no-evidence' ? MARGIN_EPOCH : CLOSE - 3;
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { type Cell, cellOf, circumstancesOf } from './cell.ts';
-import { allCells, isTelling } from './cells.ts';
+import { allCells, isTelling, LIMIT_CELLS } from './cells.ts';
 import { LOSSES } from './losses.ts';
 import { OPEN_FAULTS } from './open-faults.ts';
 
@@ -23,7 +23,7 @@ function neighboursOf(cell: Cell): Cell[] {
 }
 
 test('the table has each pair of values that can occur together', () => {
-	const cells = names.map(cellOf);
+	const cells = names.filter((name) => !LIMIT_CELLS.includes(name)).map(cellOf);
 	const possible = new Set(cells.flatMap(neighboursOf).filter(isTelling).flatMap(pairsOf));
 	assert.deepEqual(possible.difference(new Set(cells.flatMap(pairsOf))), new Set());
 });

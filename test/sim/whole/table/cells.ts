@@ -1,18 +1,18 @@
 /**
- * Lists the cells of the table: one for each step, failure and moment, and three short lists.
+ * Lists the cells of the table: one for each step, failure and moment, and four short lists.
  *
  * A cell's circumstances are drawn from a hash of its step, failure and moment, so a new step or failure renames no other
  * cell. cells.test.ts checks that the table has each pair of values.
  */
+import { RECORDED_CURVES } from '../../../support/progress-curves.ts';
 import { Random } from '../../common/random.ts';
 import { range } from '../layout.ts';
-import { type Cell, CLOSE, circumstancesOf, meshEndEpoch, nameOf, OPEN, softwareEndEpoch } from './cell.ts';
+import { type Cell, CLOSE, circumstancesOf, meshEndEpoch, nameOf, OPEN, sendEpoch, softwareEndEpoch } from './cell.ts';
 import { FAILURES } from './failures.ts';
 import { STEPS } from './steps.ts';
 
 /** Before the challenge, at the opening, before and after standby's usual time, and in the last epochs. */
 const MOMENTS = [-3, 20, 45, 62, 76];
-const STANDBY_EPOCH = CLOSE - 20;
 /** If so many draws all land before the failure, the table leaves the combination out. */
 const DRAWS = 200;
 
@@ -26,7 +26,6 @@ const FOUND_CELLS = [
 	'attached/prover-slows-a-lot/44/half-speed/lotus/tight/own-fast',
 	'attached/prover-slows-a-lot/46/fifth-speed/lotus/tight/own-fast',
 	'attached/prover-slows-a-lot/10/for-25-minutes/lotus/medium/own-too-slow/next-deadline',
-	'taken-over-no-evidence/full-node-refuses-all/76/restart/lotus/easy/bad-sector',
 	'rescued/prover-dies/26/lotus/tight/own-slow',
 	'change-over-no-entry/prover-dies/26/lotus/tight/own-slow',
 	'standby/store-is-denied/0/few-sectors/lotus/easy/own-fast',
@@ -34,6 +33,30 @@ const FOUND_CELLS = [
 	'taken-over/full-node-limits-all/-3/random-429/lotus/easy',
 	'taken-over/full-node-limits-all/-3/rate-429/lotus/easy/fallback-refuses-token',
 	'taken-over/full-node-limits-all/-3/rate-503/lotus/easy',
+];
+
+/** These lie beside a limit of a rule. They use failures and values that are not drawn. */
+export const LIMIT_CELLS = [
+	// The mesh just fits, or just does not.
+	...Object.keys(RECORDED_CURVES).map((curve) => `attached/nothing-fails/0/${curve}/lotus/just-fits/own-too-slow`),
+	'attached/nothing-fails/0/cpu-0.17/lotus/overloaded/own-slow',
+	'taken-over/nothing-fails/0/cpu-0.17/lotus/just-fits',
+	// The mesh must send at its time: first, at standby's usual time, or at the end of a wait.
+	'sending-first/nothing-fails/0/cpu-0.17/lotus/easy/own-late',
+	'standby/nothing-fails/0/cpu-0.17/lotus/easy/own-late',
+	'standby/nothing-fails/0/cpu-0.17/lotus/easy/own-too-slow/bad-sector',
+	'standby/nothing-fails/0/cpu-0.17/lotus/just-fits/own-too-slow',
+	'taken-over-no-evidence/nothing-fails/0/cpu-0.17/lotus/easy/bad-sector',
+	'taken-over-no-evidence/nothing-fails/0/cpu-0.17/lotus/easy/dead-partition',
+	// Only the mesh lacks a few sectors, for good or for a while.
+	'standby/store-is-denied/0/few-sectors/lotus/easy/own-late',
+	'standby/store-is-denied/0/few-sectors/curio/easy/own-late',
+	'standby/store-returns/-2/few-sectors/lotus/easy/own-fast',
+	'standby/store-returns/-2/few-sectors/curio/medium/own-slow',
+	'standby/store-returns/-2/many-sectors/damocles/easy/own-slow',
+	'standby/store-returns-late/-2/few-sectors/lotus/easy/own-late',
+	'sending-first/store-returns-late/-2/few-sectors/lotus/medium/own-slow',
+	'change-over/store-returns/-2/few-sectors/lotus/easy/own-slow',
 ];
 
 /** Each of these shows a loss that the manual admits. */
@@ -49,6 +72,7 @@ const PAIR_CELLS = [
 	'attached/store-is-denied/0/many-sectors/lotus/easy/own-too-slow',
 	'attached/adapter-dies/20/lotus/overloaded/own-slow',
 	'attached/adapter-restarts/-3/lotus/in-margin/own-fast',
+	'attached/adapter-restarts/20/lotus/tight/own-fast/dead-partition',
 	'attached/adapter-pauses/10/lotus/easy/own-too-slow',
 	'attached/adapter-pauses/20/lotus/in-margin/own-fast',
 	'attached/adapter-pauses/20/lotus/overloaded/own-fast',
@@ -56,17 +80,6 @@ const PAIR_CELLS = [
 	'attached/full-node-limits-one/-3/StateSearchMsg/lotus/easy/own-too-slow',
 	'sending-first/submitter-pauses/20/second-submitter/lotus/overloaded/own-fast',
 ];
-
-/** The latest epoch in which a proof would be sent if nothing failed. */
-function sendEpoch(cell: Cell): number {
-	const { mode, sendsFirst } = STEPS[cell.step];
-	const softwareEpoch = softwareEndEpoch(cell);
-	// The mesh may hold a batch that lacks sectors, as long as it expects a better one from the software.
-	const mayHold = cell.damage !== undefined && cell.step !== 'taken-over';
-	if (mode === 'watch' || mayHold) return Math.min(softwareEpoch, CLOSE - 1);
-	const turn = mode === 'standby' && !sendsFirst ? STANDBY_EPOCH : OPEN + 1;
-	return Math.min(softwareEpoch, Math.max(turn, meshEndEpoch(cell)));
-}
 
 /** False for a cell that would lose without its failure, or whose proofs land before it. */
 export function isTelling(cell: Cell): boolean {
@@ -94,7 +107,8 @@ function draw(step: string, failure: string, moment: number): Cell | undefined {
 
 /** Attached software has an adapter, and sends by itself. */
 function canFail(step: string, failure: string): boolean {
-	return FAILURES[failure].part !== (STEPS[step].mode === 'watch' ? 'submitter' : 'adapter');
+	const { part, isNotDrawn } = FAILURES[failure];
+	return !isNotDrawn && part !== (STEPS[step].mode === 'watch' ? 'submitter' : 'adapter');
 }
 
 export function allCells(): string[] {
@@ -103,5 +117,5 @@ export function allCells(): string[] {
 			.filter((failure) => canFail(step, failure))
 			.flatMap((failure) => MOMENTS.flatMap((moment) => draw(step, failure, moment) ?? [])),
 	);
-	return [...new Set([...FOUND_CELLS, ...ADMITTED_CELLS, ...PAIR_CELLS, ...drawn.map(nameOf)])];
+	return [...new Set([...FOUND_CELLS, ...LIMIT_CELLS, ...ADMITTED_CELLS, ...PAIR_CELLS, ...drawn.map(nameOf)])];
 }

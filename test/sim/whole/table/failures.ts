@@ -1,4 +1,5 @@
 /** The single failures. One that ends does so by a timer, while the cell goes on watching the chain. */
+import { RECORDED_CURVES } from '../../../support/progress-curves.ts';
 import { Random } from '../../common/random.ts';
 import type { FullNodeHost } from '../chain.ts';
 import { ProcessClock } from '../fakes/time.ts';
@@ -9,7 +10,11 @@ import type { World } from '../world.ts';
 export type Part = 'prover' | 'storage' | 'submitter' | 'adapter' | 'store' | 'full-node';
 
 export interface Failure {
-	readonly part: Part;
+	readonly part?: Part;
+	/** Only the lists in cells.ts have it. */
+	readonly isNotDrawn?: boolean;
+	/** An attached mesh ends its last proof at most so many epochs later. Unset if it may have to give the deadline up. */
+	readonly delayEpochs?: (load: { proofEpochs: number; provingEpochs: number }) => number;
 	/** A cell has one of these. */
 	readonly variants?: readonly string[];
 	readonly strike: (world: World, variant: string) => unknown;
@@ -38,10 +43,14 @@ function nodeFailures(part: Part, variants?: readonly string[]): Record<string, 
 	});
 	return {
 		[`${part}-dies`]: striking((machine) => machine.kill()),
-		[`${part}-restarts`]: striking((machine, world) => {
-			machine.kill();
-			after(world, RESTART_MS, () => machine.boot());
-		}),
+		[`${part}-restarts`]: {
+			...striking((machine, world) => {
+				machine.kill();
+				after(world, RESTART_MS, () => machine.boot());
+			}),
+			// It loses its running proof, and is back at work within four epochs.
+			...(part === 'prover' && { delayEpochs: ({ proofEpochs }) => proofEpochs + 4 }),
+		},
 		[`${part}-pauses`]: striking((machine, world) => after(world, PAUSE_MS, machine.freeze())),
 	};
 }
@@ -96,9 +105,28 @@ function oneOf(part: Part, strikes: Record<string, (world: World) => unknown>): 
 /** The share of each partition that the failing disk has: one sector in 100, or every second one. */
 const SHARES = ['few-sectors', 'many-sectors'];
 
+function storeDenied(forMs = Infinity): Failure {
+	const strike = (world: World): void => {
+		const disk = Object.assign(world.machine('main').disks[1], { outage: 'denied' });
+		if (forMs < Infinity) after(world, forMs, () => Object.assign(disk, { outage: undefined }));
+	};
+	return { part: 'store', variants: SHARES, strike };
+}
+
 export const FAILURES: Readonly<Record<string, Failure>> = {
+	// Its variant is the curve that the provers' reports follow.
+	'nothing-fails': {
+		isNotDrawn: true,
+		variants: Object.keys(RECORDED_CURVES),
+		delayEpochs: () => 0,
+		strike: () => undefined,
+	},
 	...nodeFailures('prover'),
-	'prover-slows-a-little': { part: 'prover', strike: (world) => slowDown(world, 1.1) },
+	'prover-slows-a-little': {
+		part: 'prover',
+		delayEpochs: ({ provingEpochs }) => 0.1 * provingEpochs,
+		strike: (world) => slowDown(world, 1.1),
+	},
 	'prover-slows-a-lot': oneOf('prover', {
 		'half-speed': (world) => slowDown(world, 2),
 		'fifth-speed': (world) => slowDown(world, 5),
@@ -106,11 +134,10 @@ export const FAILURES: Readonly<Record<string, Failure>> = {
 		'for-25-minutes': (world) => slowDown(world, 2.6, 25 * MINUTE_MS),
 	}),
 	...nodeFailures('storage', SHARES),
-	'store-is-denied': {
-		part: 'store',
-		variants: SHARES,
-		strike: (world) => Object.assign(world.machine('main').disks[1], { outage: 'denied' }),
-	},
+	'store-is-denied': storeDenied(),
+	// From just before the challenge, one returns shortly before the opening, and the other after it.
+	'store-returns': { ...storeDenied(9.5 * MINUTE_MS), isNotDrawn: true },
+	'store-returns-late': { ...storeDenied(16 * MINUTE_MS), isNotDrawn: true },
 	...nodeFailures('submitter', ['second-submitter', 'sole-submitter']),
 	...nodeFailures('adapter'),
 	'full-node-refuses-all': oneOf('full-node', {

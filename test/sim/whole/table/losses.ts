@@ -21,6 +21,7 @@ export const LOSSES: Readonly<Record<string, Readonly<Record<string, number>>>> 
 		'attached-no-fallback/adapter-restarts/20/curio/easy/bad-sector': 299,
 		'attached-no-fallback/adapter-restarts/45/curio/medium/two-provers': 8,
 		'attached/adapter-dies/62/lotus/tight/own-too-slow/bad-sector': 299,
+		'attached/adapter-restarts/62/lotus/in-margin/own-too-slow/two-provers/bad-sector': 599,
 	},
 	'a take-over, or attached Curio or Damocles: the remaining provers cannot finish': {
 		'attached-no-fallback/prover-dies/-3/damocles/easy/bad-sector': 299,
@@ -39,6 +40,7 @@ export const LOSSES: Readonly<Record<string, Readonly<Record<string, number>>>> 
 		'attached-no-fallback/store-is-denied/-3/many-sectors/damocles/medium/two-provers/bad-sector/next-deadline': 600,
 		'taken-over-no-evidence/storage-dies/-3/many-sectors/lotus/in-margin/two-provers/bad-sector': 300,
 		'taken-over-no-evidence/storage-dies/20/few-sectors/damocles/in-margin': 1,
+		'taken-over-no-evidence/storage-dies/45/many-sectors/damocles/in-margin/two-provers': 2,
 		'taken-over-no-evidence/store-is-denied/-3/many-sectors/curio/easy/bad-sector/next-deadline': 300,
 		'taken-over/storage-dies/-3/few-sectors/curio/easy/bad-sector/next-deadline': 6,
 		'taken-over/storage-dies/45/few-sectors/curio/in-margin/two-provers': 1,

@@ -9,13 +9,13 @@
  *     node test/sim/whole/table/main.ts NAME --trace          one cell, which need not be in the table
  *
  * A cell repeats exactly. Its result is kept until a source changes, so the same command resumes a stopped run.
- * The run fails if a cell loses more than its list allows.
+ * The run fails if a cell loses more than its list allows, or has a flaw that judge.ts describes.
  */
 import { matchesGlob } from 'node:path';
 import { Command } from 'commander';
 import { cellOf } from './cell.ts';
 import { allCells } from './cells.ts';
-import { expectedOf, judge } from './judge.ts';
+import { expectedOf, flawOf, judge } from './judge.ts';
 import { playCells } from './play.ts';
 import { ResultRecord } from './record.ts';
 
@@ -48,9 +48,11 @@ if (options.list) {
 	const record = new ResultRecord();
 	const earlier = options.fresh || options.trace || options.realPace ? new Map() : record.read();
 	const total = { cells: names.length, kept: 0, loss: 0, open: 0, better: 0, FAIL: 0, cpuSeconds: 0 };
-	const report = ({ name, lost, summary, error, cpuMs = 0 }): void => {
-		const state = error ? 'FAIL' : judge(name, lost);
-		const { reason } = expectedOf(name);
+	const report = ({ name, error, cpuMs = 0, ...result }): void => {
+		const { lost, summary } = result;
+		const flaw = error ? undefined : flawOf(name, result);
+		const state = error || flaw ? 'FAIL' : judge(name, lost);
+		const reason = flaw ?? expectedOf(name).reason;
 		total[state]++;
 		total.cpuSeconds += cpuMs / 1_000;
 		console.log(`${state.padEnd(6)} ${name}: ${error ?? `lost ${lost} of ${summary}`}${reason ? ` [${reason}]` : ''}`);

@@ -1,6 +1,7 @@
 /** Plays one cell, and reads its result from the chain. As a child process, this file plays each cell that it is sent. */
 import assert from 'node:assert/strict';
 import { inspect } from 'node:util';
+import { RECORDED_CURVES } from '../../../support/progress-curves.ts';
 import { playInChildren, servePlays } from '../children.ts';
 import { range } from '../layout.ts';
 import { EPOCH_MS, START_EPOCHS } from '../operator/draw.ts';
@@ -16,6 +17,12 @@ import { STEPS } from './steps.ts';
 export interface Result {
 	/** The sectors that became faulty although their files are whole. */
 	readonly lost: number;
+	/** The epoch in which each deadline landed, or undefined. */
+	readonly landings: readonly (number | undefined)[];
+	/** False if every proof had landed before the moment of the failure. */
+	readonly hasStruck: boolean;
+	/** The miner software has used its own prover. */
+	readonly hasProvedAlone: boolean;
 	/** What a reader needs to explain a loss: when the proofs landed, who made them, and what the operator was told. */
 	readonly summary: string;
 	readonly trace?: readonly string[];
@@ -36,32 +43,46 @@ async function playCell(name: string, { trace = false, realPace = false } = {}):
 	using _pace = realPace ? undefined : slowPace();
 	const cell = cellOf(name);
 	using world = await World.create(layoutOf(cell));
-	await prepare(world, cell);
+	let hasProvedAlone = false;
+	await prepare(world, cell, () => (hasProvedAlone = true));
 	await world.runTo(CHALLENGE + Math.min(DAMAGE_EPOCH, cell.moment));
 	const damaged = damage(world, cell);
-	const landings = await strikeAndWatch(world, cell, damaged);
+	const { landings, hasStruck } = await strikeAndWatch(world, cell, damaged);
 	const lost = world.chain.faults(MINER).filter((sector) => !damaged.includes(sector)).length;
-	const result = { lost, summary: summarize(world, cell, landings), ...(trace && { trace: traceOf(world) }) };
+	const result = {
+		lost,
+		landings,
+		hasStruck,
+		hasProvedAlone,
+		summary: summarize(world, cell, landings),
+		...(trace && { trace: traceOf(world) }),
+	};
 	for (const process of [...world.machines, ...world.callers]) process.kill();
 	return result;
 }
 
 /** Starts a site that has worked for a day, and takes the operator's step. */
-async function prepare(world: World, cell: Cell): Promise<void> {
+async function prepare(world: World, cell: Cell, onOwnProof: () => void): Promise<void> {
 	const { mode, editConfig, take } = STEPS[cell.step];
 	const [program] = world.callers;
 	// Curio proves all partitions at once, and the others one batch after another.
 	const batches = cell.provers && cell.program !== 'curio' ? 2 : 1;
-	program.drawProofMs = () => ((OWN_END_EPOCH[cell.own] - START_EPOCHS[cell.program]) * EPOCH_MS) / batches;
+	program.drawProofMs = () => {
+		onOwnProof();
+		return ((OWN_END_EPOCH[cell.own] - START_EPOCHS[cell.program]) * EPOCH_MS) / batches;
+	};
 	program.ownsFiles = true;
-	if (mode !== 'active') await rememberLandings(world, softwareEndEpoch(cell));
+	// Standby lands before software that is always late, so no proof of that software is in the history.
+	const hasLandedYesterday = mode === 'watch' || softwareEndEpoch(cell) < OWN_END_EPOCH['own-late'];
+	if (mode !== 'active' && hasLandedYesterday) await rememberLandings(world, softwareEndEpoch(cell));
 	const [, fallback] = world.chain.fullNodes;
 	if (cell.fallback === 'dead-fallback') fallback.kill();
 	if (cell.fallback === 'fallback-refuses-token') fallback.around = async () => ({ status: 401, body: '' });
 	for (const machine of world.machines) {
 		if (editConfig) machine.editConfig(editConfig);
 		// A change of pace shows only in these reports.
-		if (cell.failure.startsWith('prover-slows')) machine.hardware.reportsPerProof = 100;
+		if (/^(prover-slows|nothing-fails)/.test(cell.failure)) machine.hardware.reportsPerProof = 100;
+		machine.hardware.curve = RECORDED_CURVES[cell.variant] ?? RECORDED_CURVES['cpu-0.17'];
 		if (machine.layout.roles.includes('prover')) await rememberProofs(world, machine, true);
 		await machine.start();
 	}
@@ -83,8 +104,12 @@ function damage(world: World, cell: Cell): number[] {
 	return [sector];
 }
 
-/** Runs until each deadline has landed or closed. Returns the epoch in which each landed, or undefined. */
-async function strikeAndWatch(world: World, cell: Cell, damaged: number[]): Promise<(number | undefined)[]> {
+/** Runs until each deadline has landed or closed. */
+async function strikeAndWatch(
+	world: World,
+	cell: Cell,
+	damaged: number[],
+): Promise<Pick<Result, 'landings' | 'hasStruck'>> {
 	const { chain } = world;
 	const hasLanded = (deadline: number): boolean => {
 		const { partitions, posted } = chain.miner(MINER).deadlines[deadline];
@@ -107,7 +132,7 @@ async function strikeAndWatch(world: World, cell: Cell, damaged: number[]): Prom
 		}
 		landings.push(chain.height <= close ? chain.height - CHALLENGE : undefined);
 	}
-	return landings;
+	return { landings, hasStruck };
 }
 
 function summarize({ layout, callers, notifications }: World, cell: Cell, landings: (number | undefined)[]): string {
@@ -118,7 +143,6 @@ function summarize({ layout, callers, notifications }: World, cell: Cell, landin
 	return [
 		`${Object.values(deadlines).flat().length} sectors`,
 		`landed ${landings.map((epoch) => epoch ?? 'never').join(' and ')}`,
-		...(landings.at(-1) <= cell.moment ? ['before the failure'] : []),
 		...(cell.step === 'attached' && callers[0].provedAlone.size > 0 ? ['Lotus proved or read by itself'] : []),
 		...told,
 	].join(', ');

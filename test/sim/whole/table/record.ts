@@ -5,7 +5,11 @@ import { dirname, join } from 'node:path';
 
 const ROOT = join(import.meta.dirname, '../../../..');
 /** What a result depends on. It does not depend on the choice of cells, or on the lists that judge them. */
-const SOURCES = ['package-lock.json', '{src,test/sim/common,test/sim/whole,test/support}/**/*.ts'];
+const SOURCES = [
+	'package-lock.json',
+	'test/vectors/progress-curves.json',
+	'{src,test/sim/common,test/sim/whole,test/support}/**/*.ts',
+];
 const NOT_PLAYED = ['**/*.test.ts', 'test/sim/whole/table/{cells,judge,losses,main,open-faults}.ts'];
 
 function sourceHash(): string {
