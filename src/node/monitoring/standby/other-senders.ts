@@ -52,7 +52,7 @@ function datesOf({ core, values, members, modes }: Sources, entry: RosterMiner, 
 	// A rescue has a warning of its own.
 	const isTakingOver = modes.isChangingOver(entry) && rescuedFrom === undefined;
 	// The way back from a rescue leads through standby mode, whose setting no longer records it.
-	const notes = [before, ...otherSenderNotes(values, entry.miner).map(({ rescueEpoch: _, ...note }) => note)];
+	const notes = [before, ...otherSenderNotes(values, entry.miner).map(({ landedEpoch }) => ({ landedEpoch }))];
 	const isRescued = rescuedFrom !== undefined || (awaitsLanding(notes) && !sendsNothing(mode));
 	return {
 		...(offEpoch !== undefined && !isKnownOn(values, members.list(), entry.miner) && { offEpoch }),

@@ -43,7 +43,7 @@ export function otherSenderNotes(values: Pick<SharedValues, 'list'>, miner: Acto
 }
 
 /** True if the miner was rescued, and no proof shows yet that its software works again. */
-export function awaitsLanding(notes: readonly OtherSender[]): boolean {
+export function awaitsLanding(notes: readonly Pick<OtherSender, 'landedEpoch' | 'rescueEpoch'>[]): boolean {
 	const lastLanding = Math.max(...notes.map(({ landedEpoch = -Infinity }) => landedEpoch));
 	return notes.some(({ rescueEpoch }) => rescueEpoch !== undefined && lastLanding <= rescueEpoch);
 }

@@ -235,7 +235,7 @@ test('a proof that may lack many healthy sectors does not go first', () => {
 });
 
 /** The epochs before the close at which a partition is first prepared. The first one skips so many of its 200 sectors. */
-function firstStart(skips: number, change, proven = [0, 1], prepare = undefined): number | undefined {
+function firstStart(skips: number, change, proven = [0, 1], prepare?): number | undefined {
 	const bench = new SubmitBench();
 	for (const partition of proven) bench.prove(partition, Bitfield.of(partition === 0 ? [1, 2, 3].slice(0, skips) : []));
 	for (const partition of bench.state.partitions.values()) partition.item = { ...partition.item, sectorCount: 200 };
