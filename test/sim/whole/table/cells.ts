@@ -35,11 +35,12 @@ const FOUND_CELLS = [
 	'taken-over/full-node-limits-all/-3/rate-503/lotus/easy',
 ];
 
-/** These lie beside a limit of a rule. They use failures and values that are not drawn. */
+/** These lie beside a limit of a rule. Most use failures and values that are not drawn. */
 export const LIMIT_CELLS = [
 	// The mesh just fits, or just does not.
 	...Object.keys(RECORDED_CURVES).map((curve) => `attached/nothing-fails/0/${curve}/lotus/just-fits/own-too-slow`),
 	'attached/nothing-fails/0/cpu-0.17/lotus/overloaded/own-slow',
+	'attached/prover-restarts/2/lotus/tight/own-too-slow/two-provers',
 	'taken-over/nothing-fails/0/cpu-0.17/lotus/just-fits',
 	// The mesh must send at its time: first, at standby's usual time, or at the end of a wait.
 	'sending-first/nothing-fails/0/cpu-0.17/lotus/easy/own-late',

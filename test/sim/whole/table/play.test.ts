@@ -9,7 +9,7 @@ const CELLS = [
 	'attached/nothing-fails/0/cpu-0.17/lotus/just-fits/own-too-slow',
 	'attached/prover-slows-a-lot/44/half-speed/lotus/tight/own-fast',
 	'attached/prover-restarts/45/lotus/tight/own-fast',
-	'attached/prover-restarts/-1/lotus/tight/own-too-slow/two-provers',
+	'attached/prover-restarts/2/lotus/tight/own-too-slow/two-provers',
 	// The mesh must leave a batch to software that may send, and must not wait to the end for software that will not.
 	'rescued/prover-dies/26/lotus/tight/own-slow',
 	'change-over-no-entry/prover-dies/26/lotus/tight/own-slow',

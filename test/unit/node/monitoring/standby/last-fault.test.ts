@@ -28,14 +28,19 @@ test('a store is found to be unserved exactly when a search of every machine fin
 	await fc.assert(property, { numRuns: 2_000 });
 });
 
-/** Each step is an epoch, and the paths that cannot be read in it. `outage` stands for a dead program. */
-function epochsAfter(steps: Record<number, string[]>, costsFewSectors: boolean): number[] {
+/**
+ * Each step is an epoch, and the paths that cannot be read in it. `outage` stands for a dead program. Each of those
+ * paths has `pathSectors` of the 1,200 due sectors.
+ */
+function epochsAfter(steps: Record<number, string[]>, costsFewSectors: boolean, pathSectors = 600): number[] {
 	let value: object | undefined;
 	for (const [epoch, failed] of Object.entries(steps)) {
 		const paths = ['/a', '/b'].map((path) => ({ node: 'one', path, problem: failed.includes(path) ? 'EIO' : null }));
 		const now = { ...sources, core: { epoch: () => Number(epoch) }, health: { runningPaths: () => paths } };
 		const outage = failed.includes('outage') ? { isDown: true } : undefined;
-		value = lastFault(now, { machines: [], outage, skips: [], setup: UNKNOWN_SETUP }, value);
+		const counts = { live: 1_200, faulty: 0, recovering: 0, atRisk: failed.length * pathSectors };
+		const summary = { epoch: Number(epoch), paths: [], deadlines: [{ challenge: 0, duePartitions: 1, ...counts }] };
+		value = lastFault(now, { machines: [], outage, summary, skips: [], setup: UNKNOWN_SETUP }, value);
 	}
 	const values = { list: (type) => (type === LAST_FAULTS ? [{ subject: '1000', value }] : []) };
 	const { soundSince, watchedSince } = soundEpochs(values, [], 1000, costsFewSectors);
@@ -47,7 +52,13 @@ test('a failed path is a fault of the program only if it costs many sectors', ()
 	assert.deepEqual(epochsAfter({ 10: ['/a'] }, true), [-1, 10]);
 });
 
-test('a failed path hides no earlier fault, and its return always counts', () => {
+test('a failed path hides no earlier fault, and the return of many sectors always counts', () => {
 	assert.deepEqual(epochsAfter({ 5: ['outage'], 7: [], 10: ['/a'], 12: ['/a', '/b'] }, true), [7, 12]);
 	assert.deepEqual(epochsAfter({ 10: ['/a'], 12: [] }, true), [12, 12]);
+});
+
+test('the return of a few due sectors is no fault', () => {
+	const steps = { 10: ['/a'], 11: ['/a'], 12: [], 13: [] };
+	assert.deepEqual(epochsAfter(steps, false, 10), [-1, 12]);
+	assert.deepEqual(epochsAfter(steps, false, 11), [12, 12]);
 });
