@@ -2,7 +2,9 @@
  * How the real worker's permille follows time in the phase `prove`. Each curve in test/vectors/progress-curves.json lists
  * pairs of a share of that time and the permille reported by then. Tests and the table play every curve of that file.
  *
- * `cpu-0.17` has the shares that the FFTs and the query h took in the benchmarks of that release.
+ * `cpu-0.17` has the shares that the FFTs and the query h took in the benchmarks of that release. `cpu` was recorded
+ * in CPU time from a proof of 78 sectors of 32 GiB with the IFMA arithmetic. `gpu-host` is the `curve` that
+ * `npm run bench -- gpu-host` prints for a full partition, on two cores and with a stand-in for the card.
  */
 import { readFileSync } from 'node:fs';
 

@@ -13,7 +13,8 @@ mod common;
 mod disk;
 mod stand_in;
 
-use std::time::Instant;
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
 use std::{env, fs};
 
 use common::kernels::Alone;
@@ -22,6 +23,9 @@ use post_prover::{Card, Circuit, Gpu, Memory, Options, Padding, Prover};
 use rustix::time::{ClockId, clock_gettime};
 use serde_json::json;
 use stand_in::StandIn;
+
+/// The permille between two points of the curve, which pairs a share of the time with the progress reported by then.
+const CURVE_STEP: usize = 100;
 
 fn option(name: &str, default: &str) -> String {
     let given = env::args().skip_while(|word| word != name).nth(1);
@@ -80,17 +84,27 @@ fn main() {
 
     Sample::window(circuit, sectors).with_blocks(|blocks| {
         let (start, cpu_before) = (Instant::now(), cpu_seconds(ClockId::ProcessCPUTime));
-        let proof = prover.prove_on(gpu, blocks, Padding::Keep, &comparable(), &|_| {});
+        let marks = Mutex::new(Vec::new());
+        let on_progress = &|permille: usize| {
+            let mut marks = marks.lock().unwrap();
+            if permille / CURVE_STEP > marks.len() {
+                marks.push((start.elapsed(), permille));
+            }
+        };
+        let proof = prover.prove_on(gpu, blocks, Padding::Keep, &comparable(), on_progress);
+        let took = start.elapsed();
         let used = proof.unwrap().card.unwrap();
         let cpu = cpu_seconds(ClockId::ProcessCPUTime) - cpu_before;
         let (read_bytes, read_cpu) = disk::totals();
         let round = |value: f64| (value * 100.0).round() / 100.0;
+        let share = |(time, permille): (Duration, usize)| (round(time.div_duration_f64(took)), permille);
+        let curve = Vec::from_iter(marks.into_inner().unwrap().into_iter().map(share));
         let result = json!({
             "sectors": sectors, "kernels": name, "threads": rayon::current_num_threads(), "vectorsOnCard": used.vectors,
             "assumed": {"diskMbPerS": disk_speed, "fftPerS": speeds[0], "g1PerS": speeds[1], "g2PerS": speeds[2]},
             "peakGb": round(peak_bytes() / 1e9), "readGb": round(read_bytes as f64 / 1e9),
             "cpuS": round(cpu), "readCpuS": round(read_cpu),
-            "wallS": round(start.elapsed().as_secs_f64()), "deviceBusyS": round(used.busy.as_secs_f64()),
+            "wallS": round(took.as_secs_f64()), "deviceBusyS": round(used.busy.as_secs_f64()), "curve": curve,
         });
         println!("{result:#}\n{result}");
     });
