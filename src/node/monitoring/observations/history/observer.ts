@@ -143,8 +143,10 @@ export class OutcomeObserver {
 		// A missed partition shows the message that did not land, if we sent one.
 		const message = outcome === 'missed' ? current.message : confirmedMessage;
 		const receipt = notes.receipt?.cid === confirmedMessage?.cid ? notes.receipt : undefined;
-		const isSoftwareProof = outcome === 'posted' && current.isUnsent;
-		const includedAt = confirmedMessage?.includedAt ?? (settled === 'posted' ? seenIncludedAt(notes) : null);
+		const isSoftwareProof = outcome === 'posted' && current.isUnsent && notes.dueEpoch !== undefined;
+		// The margin of a `posted` row shows that the miner software sends, so a proof that may be ours gets none.
+		const isSenderKnown = isSoftwareProof || (outcome === 'landed' && settled === 'posted');
+		const includedAt = confirmedMessage?.includedAt ?? (isSenderKnown ? seenIncludedAt(notes) : null);
 		const stored = this.#storedRow(partition);
 		return {
 			work: item.id,
@@ -166,6 +168,7 @@ export class OutcomeObserver {
 			message: outcome === 'landed' && !message?.confirmed ? null : (message?.cid ?? null),
 			gasUsed: receipt?.gasUsed ?? null,
 			fee: receipt?.fee ?? null,
+			...(isSoftwareProof && { isUnsent: true }),
 			...marginOf(item.close, includedAt, epochMs),
 			leadMs: isSoftwareProof ? leadOf(notes, includedAt ?? stored?.includedAt ?? null, epochMs) : null,
 		};

@@ -41,6 +41,8 @@ export const HistoryRow = z.object({
 	skipped: count.nullable(),
 	/** The skips of the proof that made the row `posted`. Absent if no chain node saw them. */
 	postedSkips: count.exactOptional(),
+	/** Set if a node saw that proof appear while the mesh had sent none. Only then has a `posted` row a margin. */
+	isUnsent: z.boolean().exactOptional(),
 	/** Set if an outage of the miner software has delayed the proof that made the row `posted`. */
 	isAfterOutage: z.boolean().exactOptional(),
 	/** Why it was missed, or why its proof on chain has skipped sectors. A chain node adds it soon after the loss. */
@@ -110,7 +112,7 @@ export function mergeRows(known: HistoryRow, other: HistoryRow): HistoryRow {
 		value !== null && winner[field as keyof HistoryRow] === null;
 	const added = isSameProof ? Object.entries(loser).filter(fillsGap) : [];
 	// These describe the proof on chain, so they hold whichever proof the mesh has made.
-	for (const field of ['postedSkips', 'isAfterOutage', 'isDisputed'] as const)
+	for (const field of ['postedSkips', 'isUnsent', 'isAfterOutage', 'isDisputed'] as const)
 		if (winner[field] === undefined && loser[field] !== undefined) added.push([field, loser[field]]);
 	// The cause of a miss does not explain the skips of a proof that turns out to have landed.
 	if (outcomeGain === 0 && winner.cause === undefined && loser.cause !== undefined) added.push(['cause', loser.cause]);

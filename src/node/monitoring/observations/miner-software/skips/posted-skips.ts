@@ -1,7 +1,7 @@
 /**
  * Adds to the history how many sectors a proof has skipped that the mesh did not send. That is done in every mode,
- * because miner software that still runs can also beat an active mesh. It also adds when that proof was included, if no
- * node saw it appear.
+ * because miner software that still runs can also beat an active mesh. It also adds when the software's proof was
+ * included, if no node saw the exact epoch.
  */
 import { minerAddress } from '../../../../../codec/chain/address.ts';
 import type { Chain } from '../../../../../ports/chain.ts';
@@ -20,14 +20,18 @@ export async function addPostedSkips(
 	for (const deadline of recentDeadlines(state)) {
 		const incompleteRow = (partition: number): HistoryRow | undefined => {
 			const row = history.get(rowKey({ work: '', kind: 'post', miner, close: deadline.close, partition }));
-			return row?.outcome === 'posted' && (row.postedSkips === undefined || row.includedAt === null) ? row : undefined;
+			return row?.outcome === 'posted' && (row.postedSkips === undefined || lacksInclusion(row)) ? row : undefined;
 		};
 		if (!deadline.partitions.keys().some(incompleteRow)) continue;
 		for (const { partition, skipped } of (await readLandedProofs(chain, state, deadline)).proofs) {
 			const row = incompleteRow(partition);
 			if (row === undefined) continue;
-			const includedAt = row.includedAt ?? (await findInclusion(chain, state, deadline, partition));
+			const includedAt = lacksInclusion(row) ? await findInclusion(chain, state, deadline, partition) : row.includedAt;
 			history.add({ ...row, postedSkips: skipped.size, ...marginOf(row.close, includedAt, epochMs) });
 		}
 	}
+}
+
+function lacksInclusion({ isUnsent, includedAt }: HistoryRow): boolean {
+	return isUnsent === true && includedAt === null;
 }

@@ -57,3 +57,14 @@ test('our proof counts as landed although the full node finds no receipt for it'
 	const expected = { outcome: 'landed', signer: 'main', includedAt, message: null, fee: null };
 	assert.partialDeepStrictEqual(await rowWithMargin(world), expected);
 });
+
+test('in standby, a proof without a receipt is no evidence that the miner software sends', async () => {
+	using world = await startHealthy([complete('main')], { miners: minersIn('standby') });
+	world.chain.fullNodes[0].answers.StateSearchMsg = { result: null };
+	await world.warpTo(challenge);
+	await landing(world);
+	const row = await world.until('the skips from the chain', async () =>
+		(await world.machine('main').get('/history')).rows.find(({ postedSkips }) => postedSkips !== undefined),
+	);
+	assert.partialDeepStrictEqual(row, { outcome: 'posted', marginEpochs: null });
+});
