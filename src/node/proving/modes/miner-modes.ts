@@ -57,6 +57,8 @@ export interface ModeRow extends Pick<MinerMode, 'borrowed' | 'ownSender' | 'res
 	/** `GET /modes` takes these two from the miner's verdict. */
 	readonly senderRefused?: string | undefined;
 	readonly needsRescue?: true;
+	/** `GET /modes` names the fault while no prover works for the miner. */
+	readonly proverFault?: string;
 	/** Set by `GET /modes` while the miner software has an open skip of sectors that the mesh could read. */
 	readonly hasSkipped?: true;
 	/**

@@ -19,8 +19,7 @@ export interface ModeText {
 	readonly text: string;
 }
 
-/** `GET /modes` sets `proverFault` while no prover works for the miner. */
-export function modeText(row: ModeRow & { readonly proverFault?: string }): ModeText {
+export function modeText(row: ModeRow): ModeText {
 	const { mode, senderRefused, proverFault, provingOff } = row;
 	if (row.known === false)
 		return { name: 'not known yet', text: 'This node sends nothing until it has synced with a peer.' };

@@ -6,12 +6,12 @@ import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../src/domain/errors.ts';
 import { parameterFiles } from '../../../../src/domain/parameters.ts';
 import { proofShape } from '../../../../src/domain/proof.ts';
-import { GpuDevice } from '../../../../src/io/native/gpu/gpu-device.ts';
+import { GpuSlot } from '../../../../src/io/native/gpu/gpu-slot.ts';
 import { GpuWatch } from '../../../../src/io/native/gpu/gpu-watch.ts';
 import { type Config, provesBlocks } from '../../../../src/node/base/config/config.ts';
 import { LocalSource } from '../../../../src/node/proving/storage/local-source.ts';
 import { listerOf } from '../../../../src/node/proving/storage/open-source.ts';
-import { probeEpochMs, slotNames } from '../../../../src/node/proving/workers/builtin-provers.ts';
+import { probeEpochMs, slotName } from '../../../../src/node/proving/workers/builtin-provers.ts';
 import { CARDS_FILE, CardNumbers } from '../../../../src/node/proving/workers/card-numbers.ts';
 import type { Workers } from '../../../../src/node/proving/workers/workers.ts';
 import type { Clock } from '../../../../src/ports/clock.ts';
@@ -128,18 +128,17 @@ export class Hardware {
 			: undefined;
 		const numbers = new CardNumbers(config, this.cards.reader(clock), join(this.#folder, CARDS_FILE), log);
 		const watches = new Map<string, GpuWatch>();
-		const slots = (prover?.slots ?? []).flatMap((slot, index): readonly ProverSlot[] => {
-			const [name, ...spares] = slotNames(config, slot, index);
-			if (slot.kind === 'cpu') return [new TimedSlot(name, this, clock)];
+		const slots = (prover?.slots ?? []).map((slot, index): ProverSlot => {
+			const name = slotName(slot, index);
+			if (slot.kind === 'cpu') return new TimedSlot(name, this, clock);
 			const worker = new CardWorker(name, slot.device ?? 0, this.cards, numbers);
 			watches.set(name, new GpuWatch(name, worker.probes, clock, probeEpochMs(config)));
-			const timed = (each: string) => new TimedSlot(each, this.gpu ?? this, clock, worker);
-			return new GpuDevice([timed(name), ...spares.map(timed)], watches.get(name)).slots;
+			return new GpuSlot(new TimedSlot(name, this.gpu ?? this, clock, worker), watches.get(name));
 		});
 		let samples = 0;
 		return {
 			verifier: new KeyedVerifier(this),
-			slots: slots.sort((a, b) => Number(a.spareOf !== undefined) - Number(b.spareOf !== undefined)),
+			slots,
 			winning: provesBlocks(config) ? new TimedSlot('winning', this, clock) : undefined,
 			builtIn: new Map(),
 			sample: async (proofType) => sampleAt(join(this.#folder, `sample-${samples++}`), proofType),
