@@ -30,6 +30,8 @@ pub trait Turns {
     fn must_give_way(&self) -> bool;
     /// Gives way if it must, and blocks until it is this proof's turn. The proof holds nothing on the GPU meanwhile.
     fn wait_for_turn(&self);
+    /// Lets others use the GPU until the next [`Self::wait_for_turn`].
+    fn end_turn(&self);
 }
 
 /// How a proof has used its GPU.

@@ -204,12 +204,14 @@ fn sum_on_card(
             sums.add(device, proving, &spans, &mut |_| {})
         });
         match result {
-            Ok(()) => break,
+            Ok(()) => return Ok(()),
             Err(Halt::Failed(error)) => return Err(error),
             Err(Halt::GaveWay) => proving.progress.rewind(sums.finished_work(proving)),
         }
         let has_advanced = sums.pending(proving).count() < chunks.len();
         fruitless_turns = if has_advanced { 0 } else { fruitless_turns + 1 };
     }
+    // The host synthesizes for seconds before it needs the card.
+    turns.end_turn();
     Ok(())
 }

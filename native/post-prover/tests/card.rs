@@ -101,6 +101,7 @@ struct Rival<'a, F> {
     card: &'a ReferenceCard,
     is_wanted: F,
     turns: Cell<usize>,
+    has_ended_turn: Cell<bool>,
 }
 
 impl<F: Fn(usize, usize) -> bool> Turns for Rival<'_, F> {
@@ -112,6 +113,10 @@ impl<F: Fn(usize, usize) -> bool> Turns for Rival<'_, F> {
         assert_eq!(self.card.held_bytes(), 0);
         self.turns.set(self.turns.get() + 1);
     }
+
+    fn end_turn(&self) {
+        self.has_ended_turn.set(true);
+    }
 }
 
 /// Returns the vectors that stayed on the card, and the MSMs that ran there.
@@ -119,15 +124,18 @@ fn beside_rival(free_bytes: usize, is_wanted: impl Fn(usize, usize) -> bool) -> 
     let sample = window(5);
     let prover = open(&sample, &sample.fast_parameters());
     let card = &ReferenceCard::with_free(free_bytes);
-    let turns = Cell::new(0);
     let rival = Rival {
         card,
         is_wanted,
-        turns,
+        turns: Cell::new(0),
+        has_ended_turn: Cell::new(false),
     };
     let proof = prove_in_turns(&sample, &prover, card, &rival, Padding::Merge).unwrap();
     assert!(sample.verifies(&proof.bytes) && proof.fault.is_none());
-    (proof.card.unwrap().vectors, card.msms.lock().unwrap().len())
+    // The rival must not wait while the host synthesizes.
+    let vectors = proof.card.unwrap().vectors;
+    assert_eq!(rival.has_ended_turn.get(), vectors == 0);
+    (vectors, card.msms.lock().unwrap().len())
 }
 
 #[test]
@@ -146,6 +154,11 @@ fn a_proof_moves_to_the_host_only_after_two_turns_in_a_row_without_a_chunk() {
         assert_eq!(interrupted(1), (3, all));
         assert_eq!(interrupted(2), (0, before));
     }
+}
+
+#[test]
+fn a_card_without_room_is_free_until_the_host_has_synthesized() {
+    assert_eq!(beside_rival(0, |_, _| false), (0, 0));
 }
 
 #[test]

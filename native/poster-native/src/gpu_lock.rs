@@ -57,11 +57,6 @@ impl GpuLock {
             is_background,
         }
     }
-
-    /// Lets other processes use the GPU until the next [`Turns::wait_for_turn`].
-    pub fn release(&self) {
-        *self.held.lock().unwrap_or_else(PoisonError::into_inner) = None;
-    }
 }
 
 impl Turns for GpuLock {
@@ -81,6 +76,10 @@ impl Turns for GpuLock {
             let _priority = (!self.is_background).then(|| lock(PRIORITY));
             *held = lock(GPU);
         }
+    }
+
+    fn end_turn(&self) {
+        *self.held.lock().unwrap_or_else(PoisonError::into_inner) = None;
     }
 }
 

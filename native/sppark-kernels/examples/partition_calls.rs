@@ -35,6 +35,8 @@ impl Turns for Alone {
     }
 
     fn wait_for_turn(&self) {}
+
+    fn end_turn(&self) {}
 }
 
 /// The largest calls of a proof whose vectors are on the host. That proof itself would take minutes and 11 GB.

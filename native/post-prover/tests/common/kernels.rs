@@ -19,6 +19,8 @@ impl Turns for Alone {
     }
 
     fn wait_for_turn(&self) {}
+
+    fn end_turn(&self) {}
 }
 
 struct EachStep<'a>(RefCell<&'a mut dyn FnMut()>);
@@ -31,6 +33,8 @@ impl Turns for EachStep<'_> {
     fn wait_for_turn(&self) {
         self.0.borrow_mut()();
     }
+
+    fn end_turn(&self) {}
 }
 
 /// A G1 chunk holds three sector blocks.

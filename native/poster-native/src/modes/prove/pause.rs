@@ -64,10 +64,14 @@ impl Turns for PausedTurns {
 
     fn wait_for_turn(&self) {
         if self.pause.is_wanted() {
-            self.lock.release();
+            self.end_turn();
             self.pause.wait();
         }
         self.lock.wait_for_turn();
+    }
+
+    fn end_turn(&self) {
+        self.lock.end_turn();
     }
 }
 
