@@ -32,7 +32,11 @@ export function sampleJob(proofType: number) {
 export async function supervised(slots, { clock = new ManualClock(), timed = [], winning, ...more } = {}) {
 	const events = [];
 	const jobs = [];
-	const sample = async (proofType: number) => jobs[jobs.push(sampleJob(proofType)) - 1];
+	const sampleSizes = [];
+	const sample = async (proofType: number, _signal, sectors) => {
+		sampleSizes.push(sectors);
+		return jobs[jobs.push(sampleJob(proofType)) - 1];
+	};
 	const verifier = new FakeVerifier();
 	const ports = {
 		clock,
@@ -66,7 +70,7 @@ export async function supervised(slots, { clock = new ManualClock(), timed = [],
 	};
 	const supervisors = await Supervisors.load(ports);
 	const samples = new SampleScheduler({ ...ports, supervisors });
-	return { ...ports, slots, verifier, supervisors, samples, events, jobs };
+	return { ...ports, slots, verifier, supervisors, samples, events, jobs, sampleSizes };
 }
 
 /** Holds the slot's next proof, and resolves with its job and its listener once it is in its last phase. */

@@ -278,7 +278,11 @@ export class SampleScheduler {
 		const { signal } = this.#stop;
 		const isRehearsed = reason === 'test' && rehearsal !== undefined && rehearsal.everyEpochs() > 0;
 		if (isRehearsed && !(await rehearsal.isReady(signal))) return;
-		const job = takesSynthetic ? await workers.sample(proofType, signal).catch(expected) : await rehearsal?.localJob();
+		// Copies of one sector would take a card longer than a real partition does.
+		const sectors = target.supervisor.slot.gpu ? proofShape(proofType).partitionSectors : 1;
+		const job = takesSynthetic
+			? await workers.sample(proofType, signal, sectors).catch(expected)
+			: await rehearsal?.localJob();
 		if (job === undefined) return;
 		if (job instanceof PosterError) {
 			// The rehearsal of the spool reports a sample that cannot be made.

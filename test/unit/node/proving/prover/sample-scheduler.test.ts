@@ -40,6 +40,17 @@ test('every untimed type is measured once, as a full partition, and its spool is
 	);
 });
 
+test('only a GPU slot gets a sample of distinct sectors', async () => {
+	for (const [gpu, sectors] of [
+		[undefined, 1],
+		[{ memoryBytes: 2 ** 34, kernels: ['sppark'] }, 2349],
+	]) {
+		const node = await supervised([Object.assign(new FakeProverSlot('a'), { gpu })], { proofTypes: [13] });
+		await node.samples.runDue();
+		assert.deepEqual(node.sampleSizes, [sectors]);
+	}
+});
+
 test('a real job cancels the first timing, which moves to another worker', async () => {
 	const node = await supervised(slotsOf('a', 'b'));
 	const { round } = await heldRound(node);
