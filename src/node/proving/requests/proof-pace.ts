@@ -2,8 +2,8 @@
  * Follows the progress of one running proof, and predicts the least time that it still needs.
  *
  * A prover's permille does not follow time evenly, and each engine has its own slow parts. So a proof is compared with a
- * curve: the progress of an earlier proof of its slot that took the usual time. Without one, only the end of the usual
- * time shows that a proof is slow.
+ * curve: the progress of an earlier proof of its slot that took the usual time. Without one, a proof is slow only at about
+ * half the usual pace, which no part of the built-in prover has, or once its usual time is over.
  *
  * Invariant: a proof at its usual pace is never predicted to need more than its usual time.
  *
@@ -46,6 +46,8 @@ const LAG_INTERVALS = 0.5;
 const MAX_MARKS = 9;
 /** A proof whose time differs from the usual one by more than this share may have had a slow or a short part. */
 const USUAL_SHARE = 0.05;
+/** The slowest parts of the built-in prover take up to 1.6 times as long for a permille as the whole proof does. */
+const SLOWEST_PART = 1.8;
 
 export class ProofPace {
 	readonly #startedAt: number;
@@ -94,13 +96,23 @@ export class ProofPace {
 		const busyMs = Math.max(0, (recentMs ?? usualMs ?? 0) * (1 - share) - (elapsedMs - this.#last.ms));
 		if (usualMs === undefined) return { busyMs, lastingMs };
 
-		const lagMs = curve === undefined ? elapsedMs - usualMs : this.#last.ms - share * usualMs;
+		const isClearlySlow = this.#advancesSteadily(times.intervalMs) && (recentMs ?? 0) > SLOWEST_PART * usualMs;
+		const lagMs = curve !== undefined || isClearlySlow ? this.#last.ms - share * usualMs : elapsedMs - usualMs;
 		if (lagMs <= LAG_INTERVALS * times.intervalMs) {
 			const usualRestMs = Math.max(0, usualMs - elapsedMs);
 			return { busyMs: Math.min(busyMs, usualRestMs), lastingMs: Math.min(lastingMs ?? usualMs, usualMs) };
 		}
 		// Without a curve, the pace may be that of a slow part. The next proof then needs no longer than this one in all.
 		return { busyMs, lastingMs: lastingMs && Math.min(lastingMs, curve ? Infinity : elapsedMs + busyMs) };
+	}
+
+	/**
+	 * A healthy proof's permille stands still during its first synthesis, and while its card waits. So the first interval
+	 * shows no pace, and nor does one that such a wait has stretched.
+	 */
+	#advancesSteadily(intervalMs: number): boolean {
+		const [end, start] = this.#marks.slice(1).reverse();
+		return end !== undefined && start !== undefined && end.ms - start.ms < 2 * intervalMs;
 	}
 
 	/** The shortest time of a whole proof that was measured from `sinceMs` on. Undefined if none was known by then. */

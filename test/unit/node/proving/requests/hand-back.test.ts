@@ -209,9 +209,12 @@ test('proofs that are a little slower than usual keep the deadline as long as th
 // biome-ignore format: one curve on each line
 const CURVES = {
 	...RECORDED_CURVES,
-	'a slow start': [[0, 0], [0.5, 100], [1, 1000]],
-	'a slow middle': [[0, 0], [0.2, 450], [0.8, 550], [1, 1000]],
+	'a slow start': [[0, 0], [0.5, 320], [1, 1000]],
+	'a slow middle': [[0, 0], [0.2, 250], [0.8, 630], [1, 1000]],
 	'a slow end': [[0, 0], [0.5, 900], [1, 1000]],
+	'a long first synthesis': [[0, 0], [0.5, 0], [1, 1000]],
+	'a card that waits for each synthesis': [[0, 0], [0.2, 0], [0.25, 250], [0.45, 250], [0.5, 500], [0.7, 500], [0.75, 750], [0.95, 750], [1, 1000]],
+	'a wait for a lock': [[0, 0], [0.2, 300], [0.6, 300], [1, 1000]],
 	'long steps': [[0, 0], [0.3, 0], [0.3, 50], [0.6, 50], [0.6, 100], [0.8, 100], [0.8, 900], [1, 900]],
 };
 
@@ -232,11 +235,26 @@ for (const [name, curve] of Object.entries(RECORDED_CURVES)) {
 	});
 }
 
-test('the first proof that a node watches counts as slow only once its usual time is over', () => {
+test('after one watched proof, a part may be much slower than any of a real prover', () => {
+	// biome-ignore format: one curve on each line
+	const curves = [
+		[[0, 0], [0.5, 100], [1, 1000]],
+		[[0, 0], [0.2, 450], [0.8, 550], [1, 1000]],
+	];
+	for (const curve of curves) {
+		assert.equal(play({ usual: 25.5, curve }), 'proved');
+		assert.equal(play({ usual: 38, partitions: 2, curve }), 'proved');
+		assert.equal(play({ usual: 22, speed: [() => 22 / 24], curve }), 'proved');
+	}
+});
+
+test('the first proof that a node watches counts as slow at about half the usual pace, or after its usual time', () => {
 	const slowed = { usual: 10, speed: [during(1, 80, 1 / 4)] };
-	assert.deepEqual([play(slowed), play({ ...slowed, isNew: true })], [11, 12]);
+	assert.deepEqual([play(slowed), play({ ...slowed, isNew: true })], [11, 11]);
 	const long = { usual: 22, speed: [() => 1 / 2] };
-	assert.deepEqual([play(long), play({ ...long, isNew: true })], [6, 24]);
+	assert.deepEqual([play(long), play({ ...long, isNew: true })], [6, 6]);
+	assert.equal(play({ usual: 22, speed: [() => 1 / 1.7], isNew: true }), 24);
+	for (const curve of Object.values(RECORDED_CURVES)) assert.ok(play({ ...long, curve, isNew: true }) <= 11);
 });
 
 test('a later batch starts only when the open one has ended', () => {
