@@ -11,6 +11,7 @@
 import { readInteger, readObject } from '../../../../../codec/json-read.ts';
 import { expected, isPosterError, type PosterError } from '../../../../../domain/errors.ts';
 import { limits } from '../../../../../domain/limits.ts';
+import { programOf } from '../../../../../io/chain/calls/rpc-endpoint.ts';
 import { isMissingMethod } from '../../../../../io/chain/rpc/errors.ts';
 import { decodeResponse } from '../../../../../io/chain/rpc/responses.ts';
 import { postToFullNode } from '../../../../../io/chain/rpc/rpc-request.ts';
@@ -86,7 +87,8 @@ export async function probeProgram(
 
 /**
  * A full node can sync from its peers without reaching drand. But a new block needs the next epoch's beacon entry, which
- * is not on the chain yet (`StateGetBeaconEntry` in Lotus's node/impl/full/state.go).
+ * is not on the chain yet (`StateGetBeaconEntry` in Lotus's node/impl/full/state.go). Lotus fetches it at once, but Forest
+ * first sleeps until that epoch has begun (src/rpc/methods/state.rs), so its silence is no fault.
  */
 async function askHead(target: RpcTarget, http: Pick<Http, 'post'>, signal: AbortSignal): Promise<Head> {
 	const call = async <T>(method: string, params: unknown[], timeoutMs: number, read: (result: unknown) => T) => {
@@ -96,8 +98,10 @@ async function askHead(target: RpcTarget, http: Pick<Http, 'post'>, signal: Abor
 	const readHeight = (head: unknown): number => readInteger(readObject(head, 'head')['Height'], 'head.Height');
 	const height = await call('ChainHead', [], limits.adapterCallMs, readHeight);
 	const error = await call('StateGetBeaconEntry', [height + 1], BEACON_MS, () => undefined).catch(expected);
+	const isLate = error?.cause instanceof ResponseTooLate;
+	const program = isLate ? await call('Version', [], BEACON_MS, programOf).catch(expected) : undefined;
 	// A gateway that refuses the method or limits our rate says nothing about drand.
-	const hasFailed = error?.code === 'chain-rpc' ? !isMissingMethod(error) : error?.cause instanceof ResponseTooLate;
+	const hasFailed = error?.code === 'chain-rpc' ? !isMissingMethod(error) : program === 'lotus' || program === 'venus';
 	return { height, ...(error && hasFailed && { beaconError: error.message }) };
 }
 

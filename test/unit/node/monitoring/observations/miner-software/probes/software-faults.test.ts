@@ -10,6 +10,7 @@ import {
 	processState,
 } from '../../../../../../../src/node/monitoring/observations/miner-software/probes/software-faults.ts';
 import { PROGRAMS } from '../../../../../../../src/node/programs/index.ts';
+import { ResponseTooLate } from '../../../../../../../src/ports/http.ts';
 import { startCurio } from '../../../../../../support/programs/curio/real/cluster.ts';
 import { ADMIN_TOKEN } from '../../../../../../support/programs/lotus/api.ts';
 
@@ -40,6 +41,32 @@ test('a refused token is no outage, but a stopped database is', async (t) => {
 	assert.equal(await stateOf([`${ADMIN_TOKEN}:${machines[0].url}`]), 'unknown');
 	database.isRunning = false;
 	assert.equal(await stateOf([machines[0].url]), 'down');
+});
+
+test('a late beacon entry is a fault of Lotus and Venus, but Forest holds it back until its epoch', async () => {
+	const [record] = minerSoftwareOf(configOf(`${RECORD}full_nodes = ["http://daemon.invalid:1234"]`));
+	const hasFault = async (version: object, beacon?: object): Promise<boolean> => {
+		const answers = {
+			ChainHead: { result: { Height: 100 } },
+			Version: { result: version },
+			StateGetBeaconEntry: beacon,
+		};
+		const answer = ({ json, timeoutMs }) => {
+			const [, found] = Object.entries(answers).find(([method]) => JSON.stringify(json).includes(`Filecoin.${method}`));
+			if (found === undefined) return Promise.reject(new ResponseTooLate(timeoutMs));
+			return Promise.resolve({
+				status: 200,
+				type: 'application/json',
+				body: Buffer.from(JSON.stringify({ jsonrpc: '2.0', id: 1, ...found })),
+			});
+		};
+		const { fullNodes } = await probeProgram(record, { post: answer }, new AbortController().signal);
+		assert.equal(fullNodes[0].height, 100);
+		return fullNodes[0].beaconError !== undefined;
+	};
+	const [lotus, venus, forest] = [{ Agent: 'lotus', BlockDelay: 30 }, {}, { Agent: 'forest', BlockDelay: 30 }];
+	assert.deepEqual([await hasFault(lotus), await hasFault(venus), await hasFault(forest)], [true, true, false]);
+	assert.equal(await hasFault(forest, { error: { code: -32603, message: 'all drand servers failed' } }), true);
 });
 
 test("a miner's program comes from its [[miner_software]] entry, or else from an adapter's section", () => {
