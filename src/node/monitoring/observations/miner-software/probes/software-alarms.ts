@@ -32,6 +32,11 @@ export interface Result extends PartState {
 	readonly miner: ActorId;
 	/** False after a take-over, when the program only mines blocks. */
 	readonly maySend: boolean;
+	/**
+	 * It counts as down only because nothing shows yet that a restarted worker proves. That keeps the page open. But standby
+	 * must not send first for it, because only a proof of the program ends the doubt.
+	 */
+	readonly isOnlyDoubted?: boolean;
 	/** The sectors that the working program cannot read, and the failed machines that served them. */
 	readonly unserved?: { readonly skips: Skips; readonly hosts: readonly string[] };
 	/** A storage node that has those sectors and is absent too. Their whole machine is then off, which is one fault. */

@@ -48,7 +48,8 @@ export class UnservedSectors {
 	 * still works, it adds the sectors that it will skip. `probedHere` are the machines that this node has just probed.
 	 */
 	async addTo(result: Result, probedHere: readonly SharedMachine[], signal: AbortSignal): Promise<Result> {
-		const { part, state, miner } = result;
+		const { part, miner } = result;
+		const state = result.isOnlyDoubted ? 'works' : result.state;
 		if (part !== 'caller-process' || result.faults.length === 0) return result;
 		const { members, values, health } = this.#ports;
 		const probedElsewhere = probedMachines(values, members.list(), miner).filter(({ namedBy }) => !namedBy.self);

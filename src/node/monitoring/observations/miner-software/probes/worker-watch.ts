@@ -65,7 +65,8 @@ function withMissingWorkers(
 	const kindsWithoutAdapter = kinds.filter((kind) => !adapters.some((adapter) => adapter[kind]));
 	const probedElsewhere = probedMachines(values, members.list(), miner).filter(({ namedBy }) => !namedBy.self);
 	const sectors = health.summaries().find(({ minerId }) => minerId === miner);
-	const setup = withProbedWorkers(setups(record.program, miner), [...probedHere, ...probedElsewhere], sectors);
+	const probed = [...probedHere, ...probedElsewhere];
+	const setup = withProbedWorkers(setups(record.program, miner), probed, sectors);
 	const faults = kindsWithoutAdapter
 		.flatMap((kind) => missingWorker(setup, kind) ?? [])
 		.map((problem) => ({ ...problem, host: (probedHere[0] as SharedMachine).address, isSelfReported: true }));
@@ -73,5 +74,8 @@ function withMissingWorkers(
 	// Without a WindowPoSt worker, the program can still mine (`sparesBlocks`) but counts as down. Without a WinningPoSt
 	// worker, it loses only its blocks.
 	const lacksWindow = faults.some(({ sparesBlocks }) => sparesBlocks);
-	return lacksWindow ? { ...result, faults, state: 'down' } : { ...result, faults, minesBlocks: false };
+	if (!lacksWindow) return { ...result, faults, minesBlocks: false };
+	const undoubted = probed.map(({ address, isUp }) => ({ address, isUp }));
+	const ifTrusted = withProbedWorkers(setups(record.program, miner), undoubted, sectors);
+	return { ...result, faults, state: 'down', isOnlyDoubted: missingWorker(ifTrusted, 'window') === undefined };
 }

@@ -99,6 +99,27 @@ test("without `doctor`, the page for a PoSt worker ends with lotus-miner's next 
 });
 
 test(
+	'standby leaves the deadline to a lotus-miner whose PoSt worker is back, and that ends the page',
+	LONG,
+	async () => {
+		using world = await start({ miners: [{ id: 1000, mode: 'standby', deadlines: { 2: SECTORS } }] });
+		lotusOf(world).part('gpu').kill();
+		follow(world, (await expectNext(world, 'critical miner-software-down')).text);
+		await expectNone(world, open - world.chain.height);
+		assert.deepEqual(await faultsAfterDeadline(world), []);
+		await expectNext(world, 'resolved miner-software-down');
+	},
+);
+
+test('standby still goes first if a storage worker dies while the page for a PoSt worker is open', LONG, async () => {
+	using world = await start({ miners: [{ id: 1000, mode: 'standby', deadlines: { 2: SECTORS } }] });
+	lotusOf(world).part('gpu').kill();
+	follow(world, (await expectNext(world, 'critical miner-software-down')).text);
+	lotusOf(world).part('store').kill();
+	assert.deepEqual(await faultsAfterDeadline(world), []);
+});
+
+test(
 	'a short restart of a PoSt worker pages nobody, unless `doctor` finds that lotus-miner lacks it',
 	LONG,
 	async () => {
