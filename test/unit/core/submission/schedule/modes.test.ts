@@ -263,12 +263,21 @@ test('a few sectors do not wait if the software is down or has lost them too, or
 	);
 });
 
+function object(bench: SubmitBench): void {
+	const objections = [{ work: workOf(0).id, sector: 1, holder: bench.id('p') }];
+	bench.receive('p', { kind: 'rec', body: idleRecord({ objections }) }, NOW);
+}
+
+test('a proof whose skips can be read again still goes first if the software would lose other sectors of the batch', () => {
+	const startWithout = (sector: number, proven: number[]) =>
+		firstStart(2, software(proven.length, { soundSince: Infinity, unreadable: Bitfield.of([sector]) }), proven, object);
+	// The bench gives each partition the sectors 1 to 4. So only the neighbour's proof has sector 2, and none has 5.
+	assert.deepEqual([startWithout(3, [0]), startWithout(2, [0, 1])], [close - NOW, close - NOW]);
+	assert.deepEqual([startWithout(2, [0]), startWithout(5, [0, 1])], [limits.marginEpochs, limits.marginEpochs]);
+});
+
 test('after a fault, a proof with a few skips goes first unless they can be read again', () => {
 	const faulty = software(3, { soundSince: Infinity });
-	const object = (bench) => {
-		const objections = [{ work: workOf(0).id, sector: 1, holder: bench.id('p') }];
-		bench.receive('p', { kind: 'rec', body: idleRecord({ objections }) }, NOW);
-	};
 	assert.deepEqual([firstStart(2, faulty), firstStart(2, faulty, [0, 1], object)], [close - NOW, limits.marginEpochs]);
 });
 
