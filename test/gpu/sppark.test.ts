@@ -15,12 +15,12 @@ test('a new card proves a deadline with sppark’s kernels alone, and the proof 
 	assert.ok(!alarms.some(({ code }) => code === 'own-prover'));
 });
 
-for (const [vectors, card] of [
-	[3, {}],
-	[0, { 'memory-mib': 128 }],
+for (const [vectors, mib] of [
+	[3, 8192],
+	[0, 128],
 ]) {
 	test(`a proof with ${vectors} vectors on the card holds nothing there while Lotus proves, and then goes on`, async (t) => {
-		const gpu = new EmulatedGpu('cuda', card);
+		const gpu = new EmulatedGpu('cuda', { 'memory-mib': mib });
 		const { prove } = await gpu.start(t);
 		const { release, result } = await gpu.hold(() => prove({ kernels: 'sppark' }));
 		const during = gpu.usedBytes;

@@ -73,7 +73,7 @@ const configOf = (folder) => loadConfig(homePaths(join(root, folder)).config);
 
 test('a machine gets exactly the invited roles and the settings of the mesh', async () => {
 	const { id } = await joinAs('gpu', await invite('gpu', 'prover'), { gpus: [0, 1], slots: 0, storage: [root] });
-	assert.deepEqual(member('gpu'), { ...entry, id, name: 'gpu', roles: ['prover'], slots: 4 });
+	assert.deepEqual(member('gpu'), { ...entry, id, name: 'gpu', roles: ['prover'], slots: 2 });
 	const config = await configOf('gpu');
 	assert.deepEqual(configuredRoles(config), ['prover']);
 	assert.deepEqual([config.proofs.sectorSizes, config.proofs.sources[0], config.epochMs], [['64GiB'], 'mesh', 4000]);
