@@ -139,12 +139,14 @@ test('a proof that goes first is not held for a few missing sectors', async () =
 	assert.deepEqual(world.chain.faults(MINER), [0]);
 });
 
-for (const [what, wasAsSlow, faults] of [
-	['keeps a sector that only the mesh cannot read, if it was as slow yesterday', true, []],
-	['does not keep a proof waiting for one sector, if it has never been so slow', false, [0]],
-] as const) {
-	test(`a slow lotus-miner ${what}`, async () => {
-		using world = await standBy('lotus', 1, [], 70, 100, wasAsSlow);
+// The safety margin begins 72 epochs after the challenge.
+for (const [what, ownEpochs, wasAsSlow, faults] of sweep(2, [
+	['keeps a sector that only the mesh cannot read, if it lands before the safety margin', 70, false, []],
+	['does not keep a proof waiting beyond the safety margin, if it has never been so slow', 74, false, [0]],
+	['keeps that sector within the safety margin, if it was as slow yesterday', 74, true, []],
+] as const)) {
+	test(`a slow lotus-miner ${what}`, SWEPT, async () => {
+		using world = await standBy('lotus', 1, [], ownEpochs, 100, wasAsSlow);
 		world.machine('one').disks[0].write(MINER, [0], 'denied');
 		world.callers[0].ownsFiles = true;
 		await world.runTo(close - 3);
