@@ -14,6 +14,8 @@ use post_prover::{Circuit, Gpu, Memory, Options, Padding, Proof, ProveError, Pro
 
 const ROOMY: usize = 1 << 30;
 
+type Damage<'a> = &'a dyn Fn(&mut Vec<u8>);
+
 /// Each query has several chunks.
 fn window(sectors: usize) -> Sample {
     let circuit = Circuit {
@@ -182,7 +184,7 @@ fn a_damaged_file_is_not_taken_for_a_wrong_sum() {
     for sample in [window(7), window(2)] {
         let good = fs::read(sample.fast_parameters()).unwrap();
         let (last, file) = (good.len() - 192, tempfile::NamedTempFile::new().unwrap());
-        let damages: [&dyn Fn(&mut Vec<u8>); 4] = [
+        let damages: [Damage<'_>; 4] = [
             &|bytes| bytes[last + 191] ^= 1,
             &|bytes| bytes[last..].fill(0),
             &|bytes| bytes[last..].fill(0xff),
