@@ -31,9 +31,9 @@ for (const [vectors, mib] of [
 		lotus.end();
 		const made = await result;
 		assert.deepEqual([made.card.vectors, made.alarm], [vectors, undefined]);
-		// The first FFT makes sppark's tables, which it keeps. With the vectors on the host, that FFT is the first step.
-		assert.ok(during > 0 && gpu.usedBytes < 40 * 2 ** 20);
-		assert.equal(meanwhile, vectors === 0 ? gpu.usedBytes : 0);
+		assert.ok(during > 2 ** 20 && gpu.usedBytes < 40 * 2 ** 20);
+		// sppark keeps the tables that its first FFT makes. With the vectors on the card, only the kernels' constants exist yet.
+		assert.ok(vectors === 0 ? meanwhile === gpu.usedBytes : meanwhile < 4096, `${meanwhile} bytes`);
 	});
 }
 
