@@ -107,7 +107,7 @@ export class ProofPace {
 	}
 
 	/**
-	 * A healthy proof's permille stands still during its first synthesis, and while its card waits. So the first interval
+	 * A healthy proof's permille does not advance during its first synthesis, and while its card waits. So the first interval
 	 * shows no pace, and nor does one that such a wait has stretched.
 	 */
 	#advancesSteadily(intervalMs: number): boolean {
