@@ -1,8 +1,8 @@
 /** Generates the Prometheus rules in bootstrap/ from the catalogue of alarms. A test compares them. */
 import { writeFileSync } from 'node:fs';
-import { ALARMS, CODES, type Code } from '../src/domain/alarms.ts';
 import { limits } from '../src/domain/limits.ts';
-import { COMPONENTS } from '../src/domain/path.ts';
+import { ALARMS, CODES, type Code } from '../src/domain/monitoring/alarms.ts';
+import { COMPONENTS } from '../src/domain/monitoring/path.ts';
 import { STORE_ALARM_MS } from '../src/node/monitoring/alarms/delays.ts';
 
 interface Rule {

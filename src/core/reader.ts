@@ -5,12 +5,12 @@
 
 import type { Extension } from '../codec/mesh/extension.ts';
 import type { NodeRecord } from '../codec/mesh/record.ts';
-import type { Facts } from '../domain/alarms.ts';
 import { Bitfield } from '../domain/bitfield.ts';
+import type { RecoveryItem } from '../domain/chain/recovery.ts';
 import type { ActorId, CidText, Epoch, Hex32, NodeId, WorkId } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
-import type { PoStProofType } from '../domain/proof.ts';
-import type { RecoveryItem } from '../domain/recovery.ts';
+import type { Facts } from '../domain/monitoring/alarms.ts';
+import type { PoStProofType } from '../domain/proofs/proof.ts';
 import { isGranted, type Role, type RosterPeer } from '../domain/roster.ts';
 import type { WorkItem } from '../domain/work.ts';
 import type { ChainView, CoreConfig, ItemFilter, SlotFilter, StoredResult, View } from './api.ts';

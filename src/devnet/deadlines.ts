@@ -5,7 +5,7 @@
 import { blake2b } from '@noble/hashes/blake2.js';
 import { encodeCbor } from '../codec/cbor.ts';
 import { addressBytes, minerAddress, parseAddress } from '../codec/chain/address.ts';
-import type { DeadlineInfo } from '../domain/chain.ts';
+import type { DeadlineInfo } from '../domain/chain/chain.ts';
 import { type ActorId, deadlineIndex, type Epoch, epoch } from '../domain/ids.ts';
 import { int64 } from './chain/randomness.ts';
 import { type Policy, provingPeriod } from './policy.ts';

@@ -4,10 +4,10 @@
  */
 import { mkdir, open } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isPublicNetwork } from '../domain/chain/network.ts';
 import { PosterError } from '../domain/errors.ts';
 import type { ActorId } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
-import { isPublicNetwork } from '../domain/network.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Log } from '../ports/log.ts';
 import type { Verifier } from '../ports/verifier.ts';

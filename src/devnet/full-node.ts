@@ -6,9 +6,9 @@
  */
 import { parseAddress } from '../codec/chain/address.ts';
 import { messageCid, signingBytes } from '../codec/chain/message.ts';
+import type { SignedMessage } from '../domain/chain/message.ts';
 import type { CidText } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
-import type { SignedMessage } from '../domain/message.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Log } from '../ports/log.ts';
 import type { Verifier } from '../ports/verifier.ts';

@@ -4,7 +4,7 @@ import { commROfSealedCid, sealedCidOfCommR } from '../codec/chain/cid.ts';
 import { Bitfield, unionOf } from '../domain/bitfield.ts';
 import { PosterError } from '../domain/errors.ts';
 import { type ActorId, actorId, cidText, type Hex32, sectorNumber } from '../domain/ids.ts';
-import { isWindowProofType, type PoStProofType, proofShape } from '../domain/proof.ts';
+import { isWindowProofType, type PoStProofType, proofShape } from '../domain/proofs/proof.ts';
 import { addFaults } from './actor/partition.ts';
 import type { SectorRange, SectorTable } from './actor/sector-table.ts';
 import {

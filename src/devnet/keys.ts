@@ -5,8 +5,8 @@
 import { blake2b } from '@noble/hashes/blake2.js';
 import { utf8ToBytes } from '@noble/hashes/utils.js';
 import { signingBytes } from '../codec/chain/message.ts';
+import type { Message, SignedMessage } from '../domain/chain/message.ts';
 import { PosterError } from '../domain/errors.ts';
-import type { Message, SignedMessage } from '../domain/message.ts';
 import { type SigningKey, signingKey } from '../io/chain/wallets/signing-key.ts';
 
 export type KeyType = 'secp256k1' | 'bls';

@@ -2,7 +2,7 @@
  * Chain policy constants. The defaults are mainnet's (builtin-actors `runtime/src/runtime/policy.rs`). Tests may change
  * the proving period, because nodes read its constants from the API.
  */
-import { CHAIN_TIMING } from '../domain/chain-timing.ts';
+import { CHAIN_TIMING } from '../domain/chain/chain-timing.ts';
 import { PosterError } from '../domain/errors.ts';
 
 export interface Policy {

@@ -1,6 +1,6 @@
 /** The unit of work is one partition of one deadline under one challenge. */
 import type { ActorId, DeadlineIndex, Epoch, Hex32, PartitionIndex, WorkId } from './ids.ts';
-import type { PoStProofType } from './proof.ts';
+import type { PoStProofType } from './proofs/proof.ts';
 
 /**
  * `post` is due on chain, and only it is submitted. `dry` is an operator's dry run, which has the lowest priority.

@@ -5,7 +5,7 @@
 import { legacyHookDecode } from '@exodus/bytes/encoding-lite.js';
 import { PosterError } from '../domain/errors.ts';
 import { type ActorId, type AttoFil, actorId, attoFil } from '../domain/ids.ts';
-import { SECTOR_SIZES, type SectorSizeName } from '../domain/parameters.ts';
+import { SECTOR_SIZES, type SectorSizeName } from '../domain/proofs/parameters.ts';
 
 /** The caller adds the name of the flag or option. */
 export function badValue(message: string): PosterError {

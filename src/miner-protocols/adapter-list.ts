@@ -3,8 +3,8 @@
  * problems, which become `adapter-disconnected` alarms. The other members see the list in this node's profile.
  */
 import { minerAddress } from '../codec/chain/address.ts';
-import type { Facts } from '../domain/alarms.ts';
 import type { ActorId } from '../domain/ids.ts';
+import type { Facts } from '../domain/monitoring/alarms.ts';
 import type { ProgramKind } from '../domain/program-kinds.ts';
 import type { Clock } from '../ports/clock.ts';
 

@@ -11,9 +11,9 @@ import type {
 	SectorOnChain,
 	TipSet,
 	TipSetKey,
-} from '../domain/chain.ts';
+} from '../domain/chain/chain.ts';
+import type { IncludedGas, IncludedMessage, Message, SignedMessage } from '../domain/chain/message.ts';
 import type { ActorId, AttoFil, CidText, DeadlineIndex, Epoch, Hex32, SectorNumber } from '../domain/ids.ts';
-import type { IncludedGas, IncludedMessage, Message, SignedMessage } from '../domain/message.ts';
 
 /**
  * A full node. All state is read at an explicit tipset. Methods reject with `chain-unreachable`, `chain-timeout`,

@@ -6,7 +6,7 @@
  * Example: the full node stops, and the reads of 40 miners fail for an hour. The log gets one warning. Once all 40 can
  * be read again, it gets the same sentence after "resolved:".
  */
-import { setBounded } from '../domain/bounded-map.ts';
+import { setBounded } from '../domain/collections/bounded-map.ts';
 import type { Log } from './log.ts';
 
 /** Bounds the memory. If a forgotten cause occurs again, it only costs a repeated warning. */

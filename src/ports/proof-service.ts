@@ -1,7 +1,7 @@
 /** Proofs that an outside system requests, such as lotus-miner, Curio or Damocles. The mesh never submits them. */
 import type { ManifestSector } from '../codec/mesh/manifest.ts';
 import type { ActorId, Hex32, SectorNumber } from '../domain/ids.ts';
-import type { PoStProofType } from '../domain/proof.ts';
+import type { PoStProofType } from '../domain/proofs/proof.ts';
 
 export type ProofRequest = {
 	/** The adapter: `lotus`, `curio`, `damocles` or `control`. It selects the `CallerTimes`. */

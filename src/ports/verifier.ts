@@ -1,5 +1,5 @@
 import type { ActorId, Hex32, SectorNumber } from '../domain/ids.ts';
-import type { PoStProofType } from '../domain/proof.ts';
+import type { PoStProofType } from '../domain/proofs/proof.ts';
 
 export interface ProvenSector {
 	readonly number: SectorNumber;

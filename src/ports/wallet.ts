@@ -1,5 +1,5 @@
+import type { Gas, MinerCall, SignedMessage } from '../domain/chain/message.ts';
 import type { ActorId } from '../domain/ids.ts';
-import type { Gas, MinerCall, SignedMessage } from '../domain/message.ts';
 
 /**
  * Signs proofs and recoveries to configured miners under a fee cap; never raw bytes.

@@ -6,11 +6,11 @@ import { cidOfCbor } from '../../src/codec/chain/cid.ts';
 import { signedMessageCid, signingBytes } from '../../src/codec/chain/message.ts';
 import { encodeMinerCall } from '../../src/codec/chain/miner-params.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
-import type { HeadChange, PartitionState, TipSet } from '../../src/domain/chain.ts';
+import type { HeadChange, PartitionState, TipSet } from '../../src/domain/chain/chain.ts';
+import type { Message, SignedMessage } from '../../src/domain/chain/message.ts';
 import { isPosterError } from '../../src/domain/errors.ts';
 import { type ActorId, actorId, attoFil, deadlineIndex, epoch, partitionIndex } from '../../src/domain/ids.ts';
-import type { Message, SignedMessage } from '../../src/domain/message.ts';
-import { isWindowProofType, proofShape } from '../../src/domain/proof.ts';
+import { isWindowProofType, proofShape } from '../../src/domain/proofs/proof.ts';
 import type { Chain } from '../../src/ports/chain.ts';
 import { verifySignature } from '../support/verify-signature.ts';
 

@@ -1,7 +1,7 @@
 /** Compliance tests for the ProverSlot port. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PROOF_BYTES } from '../../src/domain/proof.ts';
+import { PROOF_BYTES } from '../../src/domain/proofs/proof.ts';
 import type { ProofJob, ProofPhase, ProverSlot } from '../../src/ports/prover.ts';
 import type { Verifier } from '../../src/ports/verifier.ts';
 

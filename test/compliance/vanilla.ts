@@ -5,7 +5,7 @@ import { stat, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import type { VanillaRequest } from '../../src/codec/mesh/vanilla.ts';
 import { hex32, type SectorNumber, sectorNumber } from '../../src/domain/ids.ts';
-import { proofShape } from '../../src/domain/proof.ts';
+import { proofShape } from '../../src/domain/proofs/proof.ts';
 import type { SpoolSession, VanillaChecker, VanillaResult, VanillaSource } from '../../src/ports/vanilla.ts';
 
 export interface VanillaSubject {

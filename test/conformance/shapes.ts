@@ -1,8 +1,8 @@
 /** Seeded values of the sizes that mainnet has, and damaged copies of them. */
 import { Bitfield } from '../../src/domain/bitfield.ts';
+import type { MinerCall, SectorDeclaration } from '../../src/domain/chain/message.ts';
 import { type ActorId, actorId, attoFil, deadlineIndex, epoch, hex32, partitionIndex } from '../../src/domain/ids.ts';
-import type { MinerCall, SectorDeclaration } from '../../src/domain/message.ts';
-import { PROOF_BYTES } from '../../src/domain/proof.ts';
+import { PROOF_BYTES } from '../../src/domain/proofs/proof.ts';
 import type { Random } from '../sim/common/random.ts';
 
 export const PARTITION_SECTORS = 2349;

@@ -6,7 +6,7 @@ import { appendFileSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSyn
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { prepareParameters } from '../../src/cli/demo/preparation.ts';
-import { parameterFiles } from '../../src/domain/parameters.ts';
+import { parameterFiles } from '../../src/domain/proofs/parameters.ts';
 import { selfTest } from '../../src/io/native/worker/self-test.ts';
 import { parseConfig } from '../../src/node/base/config/config.ts';
 import { checkGpuLocks } from '../../src/node/proving/workers/gpu-locks.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
-import { GPU_DRIVER_BYTES, gpuBytesNeeded } from '../../src/domain/circuit-size.ts';
+import { GPU_DRIVER_BYTES, gpuBytesNeeded } from '../../src/domain/proofs/circuit-size.ts';
 import { PARTITION_CALLS } from './build.ts';
 import { EmulatedGpu } from './emulated-gpu.ts';
 

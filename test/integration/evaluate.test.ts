@@ -6,7 +6,7 @@ import { cp, mkdtemp, readdir, readFile, readlink, writeFile } from 'node:fs/pro
 import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { parameterFiles } from '../../src/domain/parameters.ts';
+import { parameterFiles } from '../../src/domain/proofs/parameters.ts';
 import { CLI_MAIN, cliWith, NOTHING_TO_DISCOVER } from '../support/cli.ts';
 import { alive, descendants } from '../support/descendants.ts';
 import { FileServer } from '../support/fakes/file-server.ts';

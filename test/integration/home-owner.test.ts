@@ -11,7 +11,7 @@ import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { homeOwner, isFixedFile } from '../../src/cli/privileges/owners.ts';
-import { PUBLISHED_PARAMETERS } from '../../src/domain/parameters.ts';
+import { PUBLISHED_PARAMETERS } from '../../src/domain/proofs/parameters.ts';
 import { CLI_MAIN, cli, cliWith } from '../support/cli.ts';
 import { SENDER } from '../support/founder.ts';
 import { AS_ROOT, MINER_UID, NOBODY, takenNode, WITH_MOUNTS } from '../support/taken-node.ts';

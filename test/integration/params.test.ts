@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { parameterFiles } from '../../src/domain/parameters.ts';
+import { parameterFiles } from '../../src/domain/proofs/parameters.ts';
 import { residentCli as cli } from '../support/cli.ts';
 import { FileServer } from '../support/fakes/file-server.ts';
 import { copyParams, ensureParams } from '../support/native-fixtures.ts';

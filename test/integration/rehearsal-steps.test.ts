@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { cp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { parameterFiles } from '../../src/domain/parameters.ts';
+import { parameterFiles } from '../../src/domain/proofs/parameters.ts';
 import { NativeChecker } from '../../src/io/native/proving/checker.ts';
 import { makeSample } from '../../src/io/native/proving/sample.ts';
 import { NativeVerifier } from '../../src/io/native/proving/verifier.ts';

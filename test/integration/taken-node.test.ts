@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { PUBLISHED_PARAMETERS } from '../../src/domain/parameters.ts';
+import { PUBLISHED_PARAMETERS } from '../../src/domain/proofs/parameters.ts';
 import { mayReachService } from '../../src/node/programs/common/listeners.ts';
 import { CLI_MAIN, cliWith } from '../support/cli.ts';
 import { freePort } from '../support/free-port.ts';

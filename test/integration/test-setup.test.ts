@@ -5,7 +5,7 @@ import { readdir, readFile, truncate, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { actorId, hex32 } from '../../src/domain/ids.ts';
-import { parameterFiles } from '../../src/domain/parameters.ts';
+import { parameterFiles } from '../../src/domain/proofs/parameters.ts';
 import { NativeVerifier } from '../../src/io/native/proving/verifier.ts';
 import { parseConfig } from '../../src/node/base/config/config.ts';
 import { startWorkers } from '../../src/node/proving/workers/workers.ts';

@@ -67,7 +67,7 @@ import { encodeGiveUp } from '../../src/codec/mesh/give-up.ts';
 import { KEYLESS } from '../../src/codec/mesh/keyless.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { limits } from '../../src/domain/limits.ts';
-import { MODES } from '../../src/domain/mode.ts';
+import { MODES } from '../../src/domain/modes/mode.ts';
 import type { Role } from '../../src/domain/roster.ts';
 import { Random } from '../sim/common/random.ts';
 import { type Fault, LIES } from '../sim/core/faults.ts';

@@ -9,7 +9,7 @@ import type { CoreConfig, Event } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { epoch, hex32, type NodeId, nodeId, partitionIndex } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
-import { PROOF_BYTES } from '../../src/domain/proof.ts';
+import { PROOF_BYTES } from '../../src/domain/proofs/proof.ts';
 import type { Role, RosterPeer } from '../../src/domain/roster.ts';
 import type { DuePartition, WorkItem } from '../../src/domain/work.ts';
 import { DUE_CHALLENGE, MINER } from './core.ts';

@@ -22,6 +22,7 @@ import { type GenesisMiner, makeGenesis } from '../../src/devnet/genesis.ts';
 import { estimateGas } from '../../src/devnet/mpool/estimate.ts';
 import { type Policy, REAL_POLICY } from '../../src/devnet/policy.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
+import type { Message } from '../../src/domain/chain/message.ts';
 import {
 	type ActorId,
 	actorId,
@@ -32,7 +33,6 @@ import {
 	hex32,
 	partitionIndex,
 } from '../../src/domain/ids.ts';
-import type { Message } from '../../src/domain/message.ts';
 import type { PostStatement, Verifier } from '../../src/ports/verifier.ts';
 import { TagVerifier, tagProof } from './fakes/tag-verifier.ts';
 import { memoryLog } from './memory-log.ts';

@@ -16,7 +16,7 @@ import { prepareNative } from '../../src/cli/demo/preparation.ts';
 import { onEnd } from '../../src/cli/process/end-signals.ts';
 import { REAL_POLICY } from '../../src/devnet/policy.ts';
 import { actorId } from '../../src/domain/ids.ts';
-import { sendsNothing } from '../../src/domain/mode.ts';
+import { sendsNothing } from '../../src/domain/modes/mode.ts';
 import { withoutSender } from '../../src/domain/roster.ts';
 import { defaultCacheDir } from '../../src/io/native/build/build.ts';
 import { runNative } from '../../src/io/native/worker/one-shot.ts';

@@ -1,7 +1,7 @@
 /** Inputs for `LocalMiners` and for checks: partitions, and the inventories of given disks. They can have any size. */
 
 import { Bitfield } from '../../src/domain/bitfield.ts';
-import type { PartitionState } from '../../src/domain/chain.ts';
+import type { PartitionState } from '../../src/domain/chain/chain.ts';
 import { PosterError } from '../../src/domain/errors.ts';
 import { actorId, nodeId } from '../../src/domain/ids.ts';
 import { withCause } from '../../src/io/native/storage/storage-texts.ts';

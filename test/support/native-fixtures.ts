@@ -10,7 +10,7 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import type { Manifest } from '../../src/codec/mesh/manifest.ts';
 import { hex32, sectorNumber } from '../../src/domain/ids.ts';
-import { parameterFiles } from '../../src/domain/parameters.ts';
+import { parameterFiles } from '../../src/domain/proofs/parameters.ts';
 import { defaultCacheDir, ensureNative as findNative } from '../../src/io/native/build/build.ts';
 import { NativeChild } from '../../src/io/native/worker/native-child.ts';
 import { memoryLog } from './memory-log.ts';

@@ -1,6 +1,6 @@
 /** A miniature parameter file with its catalog entry: a stand-in verifying key and five length-prefixed sections. */
 import { createHash } from 'node:crypto';
-import type { ParameterFile } from '../../src/domain/parameters.ts';
+import type { ParameterFile } from '../../src/domain/proofs/parameters.ts';
 
 const HEAD_BYTES = 3_076;
 const SECTIONS = [96, 96, 96, 96, 192] as const;

@@ -7,9 +7,9 @@ import { resultHash, shortHash, workItem } from '../../src/codec/mesh/work-id.ts
 import type { Effect, EffectOf, EventOf, PoolMessage } from '../../src/core/api.ts';
 import type { Partition } from '../../src/core/deadlines/index.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
+import type { Message, PostParams } from '../../src/domain/chain/message.ts';
 import { attoFil, epoch, hex32, partitionIndex } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
-import type { Message, PostParams } from '../../src/domain/message.ts';
 import { CoreBench, DUE_CHALLENGE as challenge, idleRecord, MINER } from './core.ts';
 
 export const NOW = challenge.open + limits.submitDelayEpochs;

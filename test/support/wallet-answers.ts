@@ -2,7 +2,7 @@
 
 import { messageFromJson, signedMessageToJson } from '../../src/codec/chain/lotus-json.ts';
 import { signingBytes } from '../../src/codec/chain/message.ts';
-import type { SignedMessage } from '../../src/domain/message.ts';
+import type { SignedMessage } from '../../src/domain/chain/message.ts';
 import { signingKey } from '../../src/io/chain/wallets/signing-key.ts';
 import { lotusKeys } from '../vectors/lotus-keys.ts';
 import { type NodeAnswer, type NodeRequest, result } from './scripted-node.ts';

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import type { CommittedSector, Manifest } from '../../src/codec/mesh/manifest.ts';
 import type { SectorChallenge, VanillaRequest } from '../../src/codec/mesh/vanilla.ts';
 import { type ActorId, type Hex32, hex32, type SectorNumber, sectorNumber } from '../../src/domain/ids.ts';
-import { proofShape } from '../../src/domain/proof.ts';
+import { proofShape } from '../../src/domain/proofs/proof.ts';
 import type { VanillaResult, VanillaSource } from '../../src/ports/vanilla.ts';
 
 export const ZERO_SECTOR_TYPE = 13;

@@ -2,10 +2,10 @@
 import { existsSync, globSync } from 'node:fs';
 import { type Command, type CommandOptions, InvalidArgumentError, Option } from 'commander';
 import { normalizeAddress, parseAddress } from '../../codec/chain/address.ts';
+import { networkName } from '../../domain/chain/network.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import { networkName } from '../../domain/network.ts';
 import { ROLES, type Role } from '../../domain/roster.ts';
 import {
 	badValue,

@@ -3,7 +3,12 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { hasCode, isPosterError, PosterError } from '../../domain/errors.ts';
-import { circuitName, type ParameterFile, PUBLISHED_PARAMETERS, type SectorSizeName } from '../../domain/parameters.ts';
+import {
+	circuitName,
+	type ParameterFile,
+	PUBLISHED_PARAMETERS,
+	type SectorSizeName,
+} from '../../domain/proofs/parameters.ts';
 import { runNative } from '../../io/native/worker/one-shot.ts';
 import {
 	type Config,

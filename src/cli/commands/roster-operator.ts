@@ -7,7 +7,7 @@
 
 import { realpath } from 'node:fs/promises';
 import { dirname, resolve, sep } from 'node:path';
-import { chunksOf } from '../../domain/chunks.ts';
+import { chunksOf } from '../../domain/collections/chunks.ts';
 import { assert, expected, PosterError } from '../../domain/errors.ts';
 import { type NodeId, nodeId } from '../../domain/ids.ts';
 import { Ed25519Identity } from '../../io/identity/ed25519.ts';

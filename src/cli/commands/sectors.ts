@@ -1,6 +1,6 @@
 /** `sectors`: storage coverage, the places of given sectors, or the sectors that match a filter. */
 
-import { chunksOf } from '../../domain/chunks.ts';
+import { chunksOf } from '../../domain/collections/chunks.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { type MinerSummary, rangesText, type SectorFilter, type SectorLocation } from '../../node/entry/reports.ts';

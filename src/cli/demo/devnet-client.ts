@@ -8,10 +8,10 @@ import { encodeDisputeWindowedPoSt, minerMethod } from '../../codec/chain/miner-
 import { bitfieldFromJson } from '../../codec/chain/rle-plus.ts';
 import type { StatisticsReport } from '../../devnet/statistics.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
+import type { Message } from '../../domain/chain/message.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { type ActorId, attoFil, type DeadlineIndex } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { Message } from '../../domain/message.ts';
 import { bearer, parseRpcMessage, post, rpcCall } from '../../io/chain/rpc/json-rpc.ts';
 
 /** Timeout of a call to the embedded chain. Waiting for a message takes several epochs. */

@@ -4,7 +4,7 @@
  */
 
 import { join } from 'node:path';
-import { CHAIN_TIMING, PROVING_PERIOD_EPOCHS } from '../../domain/chain-timing.ts';
+import { CHAIN_TIMING, PROVING_PERIOD_EPOCHS } from '../../domain/chain/chain-timing.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { actorId, deadlineIndex } from '../../domain/ids.ts';
 import type { ChainStarted } from './devnet-client.ts';

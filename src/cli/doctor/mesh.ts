@@ -1,7 +1,7 @@
 /** Checks this node's place in the mesh: its peers, their clocks and the active alarms. */
-import type { TipSet } from '../../domain/chain.ts';
+import type { TipSet } from '../../domain/chain/chain.ts';
+import { isPublicNetwork } from '../../domain/chain/network.ts';
 import { limits } from '../../domain/limits.ts';
-import { isPublicNetwork } from '../../domain/network.ts';
 import { programVersion, startCommandFor } from '../../node/entry/home.ts';
 import {
 	bySeverity,

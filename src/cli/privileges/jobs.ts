@@ -9,7 +9,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { PosterError } from '../../domain/errors.ts';
-import { PUBLISHED_PARAMETERS } from '../../domain/parameters.ts';
+import { PUBLISHED_PARAMETERS } from '../../domain/proofs/parameters.ts';
 import { probeStorage } from '../../io/native/storage/probe-storage.ts';
 import { defaultParams, isUrl } from '../../node/entry/config.ts';
 import type { RepairPlan, RepairRow } from '../../node/entry/files.ts';

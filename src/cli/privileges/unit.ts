@@ -12,8 +12,8 @@
 
 import { join, resolve } from 'node:path';
 import { parseEnv } from 'node:util';
+import { ownValue } from '../../domain/collections/own-value.ts';
 import { PosterError } from '../../domain/errors.ts';
-import { ownValue } from '../../domain/own-value.ts';
 import type { Config } from '../../node/entry/config.ts';
 import { accessProblems, planView } from '../service/access.ts';
 import type { Account } from '../service/account.ts';

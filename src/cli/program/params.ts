@@ -1,6 +1,6 @@
 /** Commands for proof parameter files. */
 import { type Command, Option } from 'commander';
-import { SECTOR_SIZES } from '../../domain/parameters.ts';
+import { SECTOR_SIZES } from '../../domain/proofs/parameters.ts';
 import { command, count, kindOption, pathText, sectorSizes, sources } from '../arguments/options.ts';
 
 export function addParamsCommands(root: Command): void {

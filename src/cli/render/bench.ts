@@ -1,6 +1,6 @@
 /** The output of `bench prove`: the time per partition, by slot and phase. */
 
-import { circuitName } from '../../domain/parameters.ts';
+import { circuitName } from '../../domain/proofs/parameters.ts';
 import type { SelfTestResult } from '../../io/native/worker/self-test.ts';
 import type {
 	BenchResult,

@@ -1,6 +1,6 @@
 /** The progress line of a parameter transfer. */
 
-import { circuitName } from '../../domain/parameters.ts';
+import { circuitName } from '../../domain/proofs/parameters.ts';
 import type { ParamsStep } from '../../node/entry/files.ts';
 import { bytesText, duration } from '../../text/format.ts';
 

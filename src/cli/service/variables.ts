@@ -2,8 +2,8 @@
 
 import { join } from 'node:path';
 import { parseEnv } from 'node:util';
+import { ownValue } from '../../domain/collections/own-value.ts';
 import { PosterError } from '../../domain/errors.ts';
-import { ownValue } from '../../domain/own-value.ts';
 import { isWithin } from '../../node/entry/home.ts';
 import { INSTALLATION } from './installed.ts';
 

@@ -14,7 +14,7 @@ import type {
 	PartitionState,
 	SectorOnChain,
 	TipSet,
-} from '../../domain/chain.ts';
+} from '../../domain/chain/chain.ts';
 import { type ActorId, actorId, deadlineIndex, epoch, sectorNumber } from '../../domain/ids.ts';
 import {
 	badJson,

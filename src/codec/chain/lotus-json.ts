@@ -2,9 +2,9 @@
  * Lotus JSON for messages and scalars. A CID is `{"/": text}`, bytes are base64, token amounts are decimal strings and
  * a tipset key is a list of CIDs. Malformed input throws `bad-json` with its path.
  */
-import type { TipSetKey } from '../../domain/chain.ts';
+import type { TipSetKey } from '../../domain/chain/chain.ts';
+import type { IncludedGas, IncludedMessage, Message, SignedMessage } from '../../domain/chain/message.ts';
 import { type AttoFil, attoFil, type CidText, type Hex32, hex32 } from '../../domain/ids.ts';
-import type { IncludedGas, IncludedMessage, Message, SignedMessage } from '../../domain/message.ts';
 import {
 	badJson,
 	type JsonObject,

@@ -3,10 +3,10 @@
  * and `cbor_gen.go`; go-state-types `big/int.go`, `crypto/signature.go`.
  */
 import { concatBytes } from '@noble/hashes/utils.js';
+import type { Message, SignedMessage } from '../../domain/chain/message.ts';
 import { assert } from '../../domain/errors.ts';
 import { type AttoFil, attoFil, type CidText } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { Message, SignedMessage } from '../../domain/message.ts';
 import { badCbor, cborBytes, cborInteger, cborTuple, decodeCbor, encodeCbor } from '../cbor.ts';
 import { addressBytes, addressFromBytes, addressText, parseAddress } from './address.ts';
 import { cidBytes, cidOfCbor } from './cid.ts';

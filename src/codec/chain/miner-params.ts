@@ -4,6 +4,7 @@
  */
 import { hexToBytes } from '@noble/hashes/utils.js';
 import type { Bitfield } from '../../domain/bitfield.ts';
+import type { MinerCall, PostParams, SectorDeclaration } from '../../domain/chain/message.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import {
 	type DeadlineIndex,
@@ -15,8 +16,7 @@ import {
 	partitionIndex,
 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { MinerCall, PostParams, SectorDeclaration } from '../../domain/message.ts';
-import type { PoStProofType } from '../../domain/proof.ts';
+import type { PoStProofType } from '../../domain/proofs/proof.ts';
 import { cborBytes, cborInteger, cborList, cborTuple, decodeCbor, encodeCbor } from '../cbor.ts';
 import { decodeBitfield, decodeEitherBitfield, encodeBitfield } from './rle-plus.ts';
 

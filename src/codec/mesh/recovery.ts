@@ -5,9 +5,10 @@
  * A recovery belongs to no announced partition. So the statement names its miner, deadline and fault cutoff, from which
  * every member derives the same work id.
  */
+
+import type { RecoveryItem } from '../../domain/chain/recovery.ts';
 import { type ActorId, deadlineIndex, epoch, workIdOf } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { RecoveryItem } from '../../domain/recovery.ts';
 import { minerAddress } from '../chain/address.ts';
 import { decodeSignedMessage } from '../chain/message.ts';
 import { type Extension, extensionData } from './extension.ts';

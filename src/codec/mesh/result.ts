@@ -4,7 +4,7 @@
  * (HOLD) list the sectors that it stores.
  */
 import { limits } from '../../domain/limits.ts';
-import { PROOF_BYTES } from '../../domain/proof.ts';
+import { PROOF_BYTES } from '../../domain/proofs/proof.ts';
 import * as wire from './wire.ts';
 
 /** RLE+ size of any subset of a partition. Widely spaced sectors take 10 bytes each. */

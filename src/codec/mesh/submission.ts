@@ -1,7 +1,8 @@
 /** The SUB body is a work id and a signed chain message. The other fields are derived from the message. */
+
+import type { MinerCall, SignedMessage } from '../../domain/chain/message.ts';
 import type { CidText, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { MinerCall, SignedMessage } from '../../domain/message.ts';
 import { equalBytes } from '../cbor.ts';
 import { decodeSignedMessage, encodeSignedMessage, signedMessageCid } from '../chain/message.ts';
 import { decodeMinerCall, encodeMinerCall } from '../chain/miner-params.ts';

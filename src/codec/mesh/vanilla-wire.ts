@@ -11,7 +11,7 @@
 import { PosterError } from '../../domain/errors.ts';
 import { type SectorNumber, sectorNumber } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import { proofShape } from '../../domain/proof.ts';
+import { proofShape } from '../../domain/proofs/proof.ts';
 import { SECTOR_FAILURES, type SectorFailure, VANILLA_REQUEST, type VanillaRequest } from './vanilla.ts';
 import { message, U53_MAX } from './wire.ts';
 

@@ -10,7 +10,7 @@ import { hexToBytes } from '@noble/hashes/utils.js';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, Epoch, Hex32, NodeId, SectorNumber, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import { isWindowProofType } from '../../domain/proof.ts';
+import { isWindowProofType } from '../../domain/proofs/proof.ts';
 import type { ChallengeKey } from '../../domain/work.ts';
 import { badCbor, cborBytes, cborInteger, cborList, cborText, cborTuple, decodeCbor, encodeCbor } from '../cbor.ts';
 import { type BitfieldBounds, decodeMeshBitfield, encodeMeshBitfield } from '../chain/rle-plus.ts';

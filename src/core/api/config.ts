@@ -1,7 +1,7 @@
 /** The inputs of `createState`. */
 
 import type { ActorId, Hex32, NodeId } from '../../domain/ids.ts';
-import type { PoStProofType } from '../../domain/proof.ts';
+import type { PoStProofType } from '../../domain/proofs/proof.ts';
 import type { Role, Roster } from '../../domain/roster.ts';
 
 /** Restricts the partitions that a slot accepts. */

@@ -2,7 +2,7 @@
 
 import type { NodeId, WorkId } from '../../domain/ids.ts';
 
-export type { Alarm } from '../../domain/alarms.ts';
+export type { Alarm } from '../../domain/monitoring/alarms.ts';
 
 export const DECISION_NAMES = [
 	'claim',

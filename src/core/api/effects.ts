@@ -3,9 +3,9 @@
 import type { Envelope, Statement } from '../../codec/mesh/envelope.ts';
 import type { Digest, Pull } from '../../codec/mesh/sync.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
+import type { Gas, Message, MinerCall, SignedMessage } from '../../domain/chain/message.ts';
+import type { RecoveryItem } from '../../domain/chain/recovery.ts';
 import type { ActorId, CidText, Hex32, NodeId, WorkId } from '../../domain/ids.ts';
-import type { Gas, Message, MinerCall, SignedMessage } from '../../domain/message.ts';
-import type { RecoveryItem } from '../../domain/recovery.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import type { Alarm, Decision } from './decisions.ts';
 

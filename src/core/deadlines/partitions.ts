@@ -7,10 +7,10 @@
 
 import { minerAddress } from '../../codec/chain/address.ts';
 import { challengeKey, workItem } from '../../codec/mesh/work-id.ts';
-import { ALARMS, type Code, type Facts } from '../../domain/alarms.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, NodeId, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
+import { ALARMS, type Code, type Facts } from '../../domain/monitoring/alarms.ts';
 import type { Challenge, ChallengeKey, DuePartition, WorkItem } from '../../domain/work.ts';
 import {
 	clearAlarm,

@@ -12,10 +12,10 @@
  *     many sectors, or any other that is not backed      held until near the close, as `doubtful-skips`
  */
 
-import type { Facts } from '../../domain/alarms.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import { type Epoch, epoch } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
+import type { Facts } from '../../domain/monitoring/alarms.ts';
 import { isClosed, type Partition, raisePartitionAlarm, recentPartitions } from '../deadlines/index.ts';
 import { hasQuietRoles } from '../membership/index.ts';
 import { clearAlarm, isEpochReached } from '../runtime/index.ts';

@@ -3,8 +3,8 @@
  * it only once. An alarm's `code` names the problem, and its `subject` what has it, such as a partition or a slot.
  */
 
-import { ALARMS, alarmOf, type Code, type Facts } from '../../domain/alarms.ts';
 import { limits } from '../../domain/limits.ts';
+import { ALARMS, alarmOf, type Code, type Facts } from '../../domain/monitoring/alarms.ts';
 import { emit, ignore } from './outbox.ts';
 import type { Runtime } from './state.ts';
 import { isReached } from './timers.ts';
@@ -39,7 +39,7 @@ export function updateAlarm<C extends Code>(state: Runtime, code: C, subject: st
 	const before = alarmFacts(state, code, subject);
 	if (active === undefined || before === undefined) return;
 	if (Object.entries(facts).every(([name, value]) => before[name as keyof Facts<C>] === value)) return;
-	// A step is the command that goes with the advice (domain/setup.ts), so new advice drops the old step.
+	// A step is the command that goes with the advice (domain/monitoring/setup.ts), so new advice drops the old step.
 	const { step: _step, target: _target, amountFil: _amount, ...withoutStep } = before;
 	const kept = ('advice' in facts ? withoutStep : before) as Facts<C>;
 	state.alarms.set(key, { ...active, alarm: alarmOf(code, subject, { ...kept, ...facts }) });

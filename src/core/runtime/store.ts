@@ -12,7 +12,7 @@ import { cborBytes, cborInteger, cborList, cborTuple, decodeCbor, encodeCbor } f
 import { decodeEnvelope, decodePayload, encodePayload, type Statement } from '../../codec/mesh/envelope.ts';
 import type { ActorId, CidText, NodeId, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { PoStProofType } from '../../domain/proof.ts';
+import type { PoStProofType } from '../../domain/proofs/proof.ts';
 import type { ChallengeKey } from '../../domain/work.ts';
 
 /** Nonces are padded with zeros, so that a sender's keys sort by nonce. */

@@ -15,7 +15,7 @@
 
 import { estimateKey, type NodeRecord, type ProofEstimate } from '../../codec/mesh/record.ts';
 import { limits } from '../../domain/limits.ts';
-import { type PoStProofType, proofShape } from '../../domain/proof.ts';
+import { type PoStProofType, proofShape } from '../../domain/proofs/proof.ts';
 import type { EventOf } from '../api.ts';
 import type { Partition } from '../deadlines/index.ts';
 import { isPeerPresent } from '../membership/index.ts';

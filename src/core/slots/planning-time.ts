@@ -11,7 +11,7 @@
  */
 
 import type { ProofEstimate } from '../../codec/mesh/record.ts';
-import type { PoStProofType } from '../../domain/proof.ts';
+import type { PoStProofType } from '../../domain/proofs/proof.ts';
 
 /** `times` begins with the oldest. */
 export function planningMs(times: readonly number[]): number {

@@ -1,4 +1,4 @@
-import { proofShape } from '../../domain/proof.ts';
+import { proofShape } from '../../domain/proofs/proof.ts';
 import { readNumbers, type StoreReader } from '../runtime/index.ts';
 import { setDurations } from './estimates.ts';
 import type { Uses } from './state.ts';

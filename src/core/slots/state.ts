@@ -1,7 +1,7 @@
 import type { ProofEstimate } from '../../codec/mesh/record.ts';
 import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { PoStProofType } from '../../domain/proof.ts';
+import type { PoStProofType } from '../../domain/proofs/proof.ts';
 import type { CoreConfig, SlotOut, SlotState } from '../api.ts';
 import type { DeadlinesState } from '../deadlines/index.ts';
 import type { ExtensionsState } from '../extensions/index.ts';

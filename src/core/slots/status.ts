@@ -2,7 +2,7 @@
 
 import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import { circuitName } from '../../domain/parameters.ts';
+import { circuitName } from '../../domain/proofs/parameters.ts';
 import type { EventOf } from '../api.ts';
 import { clearAlarm, del, keys, markRecordChanged, raiseAlarm } from '../runtime/index.ts';
 import { isReserve, splitReserves, type Uses } from './state.ts';

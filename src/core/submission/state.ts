@@ -11,8 +11,8 @@
 import type { Result } from '../../codec/mesh/result.ts';
 import type { Submission } from '../../codec/mesh/submission.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
+import type { RecoveryItem } from '../../domain/chain/recovery.ts';
 import type { CidText, Hex32, NodeId, WorkId } from '../../domain/ids.ts';
-import type { RecoveryItem } from '../../domain/recovery.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import type { RequestedProof } from '../api.ts';
 import type { DeadlinesState, Partition } from '../deadlines/index.ts';

@@ -9,9 +9,9 @@
  */
 
 import { minerAddress } from '../../codec/chain/address.ts';
-import type { Alarm, Code, Facts } from '../../domain/alarms.ts';
 import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
+import type { Alarm, Code, Facts } from '../../domain/monitoring/alarms.ts';
 import type { ChainView } from '../api.ts';
 import { type Partition, partitionsOf, raisePartitionAlarm } from '../deadlines/index.ts';
 import { raiseAlarm } from '../runtime/index.ts';

@@ -3,10 +3,10 @@
  * the sender's nonce and balance. Source: ref-fvm `executor/default.rs`.
  */
 import { parseAddress } from '../../codec/chain/address.ts';
+import { min } from '../../domain/chain/fees.ts';
+import type { Message } from '../../domain/chain/message.ts';
 import { assert } from '../../domain/errors.ts';
-import { min } from '../../domain/fees.ts';
 import { type ActorId, actorId } from '../../domain/ids.ts';
-import type { Message } from '../../domain/message.ts';
 import { effectivePremium } from '../chain/base-fee.ts';
 import { Abort, exitCode, exitName } from './abort.ts';
 import type { CallContext } from './context.ts';

@@ -7,7 +7,7 @@ import { hash } from 'node:crypto';
 import { encodeCbor } from '../../codec/cbor.ts';
 import { cidOfCbor } from '../../codec/chain/cid.ts';
 import { encodeBigInt } from '../../codec/chain/message.ts';
-import { setBounded } from '../../domain/bounded-map.ts';
+import { setBounded } from '../../domain/collections/bounded-map.ts';
 import type { CidText } from '../../domain/ids.ts';
 import { link, listCid } from '../chain/block.ts';
 import type { Deadline, Miner, Partition } from './state.ts';

@@ -3,7 +3,7 @@
  * Source: builtin-actors `actors/miner/src/lib.rs`.
  */
 import { Bitfield } from '../../domain/bitfield.ts';
-import type { SectorDeclaration } from '../../domain/message.ts';
+import type { SectorDeclaration } from '../../domain/chain/message.ts';
 import { declarationDeadline } from '../deadlines.ts';
 import { ensureArgument, within } from './abort.ts';
 import { type CallContext, requireControl } from './context.ts';

@@ -4,7 +4,7 @@
  */
 import type { DisputeWindowedPoStParams } from '../../codec/chain/miner-params.ts';
 import { unionOf } from '../../domain/bitfield.ts';
-import { min } from '../../domain/fees.ts';
+import { min } from '../../domain/chain/fees.ts';
 import { deadlineInfo, disputable } from '../deadlines.ts';
 import { invalidPostFee, provingPeriod } from '../policy.ts';
 import { Abort, ensure, ensureArgument, exitCode } from './abort.ts';

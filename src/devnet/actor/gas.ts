@@ -1,11 +1,11 @@
 /**
  * Simplified gas: a fixed amount per outcome, message storage, and the actor's work on sectors. The amounts are fitted to
  * the measurements in docs/development/benchmarks.md. The real chain meters every instruction. The node's own model in
- * `domain/gas.ts` must share no code with this file, or tests could not find its errors.
+ * `domain/chain/gas.ts` must share no code with this file, or tests could not find its errors.
  */
 import { Bitfield } from '../../domain/bitfield.ts';
-import { min } from '../../domain/fees.ts';
-import type { Message } from '../../domain/message.ts';
+import { min } from '../../domain/chain/fees.ts';
+import type { Message } from '../../domain/chain/message.ts';
 
 export type GasClass =
 	'send' | 'refused' | 'post-recorded' | 'post-verified' | 'declare-faults' | 'declare-recovered' | 'dispute';

@@ -6,8 +6,8 @@ import {
 	minerMethod,
 } from '../../codec/chain/miner-params.ts';
 import { type Bitfield, unionOf } from '../../domain/bitfield.ts';
+import type { Message } from '../../domain/chain/message.ts';
 import { isPosterError } from '../../domain/errors.ts';
-import type { Message } from '../../domain/message.ts';
 import { Abort, ensureArgument, exitCode } from './abort.ts';
 import type { CallContext } from './context.ts';
 import { declareFaults, declareFaultsRecovered } from './declare.ts';

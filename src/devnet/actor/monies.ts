@@ -1,6 +1,6 @@
 /** Miner penalties and fee debt. Source: builtin-actors `state.rs`. */
 
-import { min } from '../../domain/fees.ts';
+import { min } from '../../domain/chain/fees.ts';
 import { ensure, exitCode } from './abort.ts';
 import type { Miner } from './state.ts';
 

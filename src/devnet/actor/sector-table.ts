@@ -1,5 +1,5 @@
 /** A miner's sectors, stored as ranges so that millions of identical test sectors take little memory. */
-import type { SectorOnChain } from '../../domain/chain.ts';
+import type { SectorOnChain } from '../../domain/chain/chain.ts';
 import { sectorNumber } from '../../domain/ids.ts';
 
 export interface SealedSector extends SectorOnChain {

@@ -4,7 +4,7 @@
  */
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId } from '../../domain/ids.ts';
-import type { PoStProofType } from '../../domain/proof.ts';
+import type { PoStProofType } from '../../domain/proofs/proof.ts';
 import type { SectorTable } from './sector-table.ts';
 
 export interface Account {

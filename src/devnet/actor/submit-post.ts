@@ -4,7 +4,7 @@
  */
 import type { SubmitWindowedPoStParams } from '../../codec/chain/miner-params.ts';
 import { Bitfield, unionOf } from '../../domain/bitfield.ts';
-import { PROOF_BYTES } from '../../domain/proof.ts';
+import { PROOF_BYTES } from '../../domain/proofs/proof.ts';
 import { deadlineInfo, isOpen } from '../deadlines.ts';
 import { Abort, ensure, ensureArgument, exitCode, within } from './abort.ts';
 import { type CallContext, requireControl } from './context.ts';

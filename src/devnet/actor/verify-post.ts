@@ -5,7 +5,7 @@
  */
 import type { Bitfield } from '../../domain/bitfield.ts';
 import { assert } from '../../domain/errors.ts';
-import { PROOF_BYTES } from '../../domain/proof.ts';
+import { PROOF_BYTES } from '../../domain/proofs/proof.ts';
 import type { ProvenSector, Verification } from '../../ports/verifier.ts';
 import type { CallContext } from './context.ts';
 import { findSector } from './sector-table.ts';

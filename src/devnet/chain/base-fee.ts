@@ -1,8 +1,8 @@
 /** The base fee follows the premiums that a tipset paid. Sources: FIP-0115, Lotus `chain/store/basefee.go`. */
 
-import { min } from '../../domain/fees.ts';
+import { min } from '../../domain/chain/fees.ts';
+import type { Message } from '../../domain/chain/message.ts';
 import { type AttoFil, attoFil } from '../../domain/ids.ts';
-import type { Message } from '../../domain/message.ts';
 
 /** Lowest base fee of the protocol, attoFIL per gas. */
 export const MINIMUM_BASE_FEE = attoFil(100n);

@@ -7,7 +7,7 @@ import { encodeCbor } from '../../codec/cbor.ts';
 import { addressBytes, parseAddress } from '../../codec/chain/address.ts';
 import { cidOfCbor } from '../../codec/chain/cid.ts';
 import { encodeBigInt } from '../../codec/chain/message.ts';
-import type { TipSetKey } from '../../domain/chain.ts';
+import type { TipSetKey } from '../../domain/chain/chain.ts';
 import type { CidText } from '../../domain/ids.ts';
 import type { BeaconEntry } from './randomness.ts';
 

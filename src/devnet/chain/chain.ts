@@ -4,9 +4,9 @@
  * In the embedded chain, a `node` of type `TipSetNode` is a tipset, and a `world` is the state of all actors.
  */
 
+import type { Message, SignedMessage } from '../../domain/chain/message.ts';
 import { assert, isPosterError } from '../../domain/errors.ts';
 import { type CidText, cidText, epoch, type Hex32 } from '../../domain/ids.ts';
-import type { Message, SignedMessage } from '../../domain/message.ts';
 import type { Amendment } from '../actor/amend.ts';
 import { type Applied, applyMessage } from '../actor/apply.ts';
 import type { CallContext } from '../actor/context.ts';

@@ -1,7 +1,7 @@
 /** Tipsets of the embedded chain. Each has one block and links to its parent. */
-import type { TipSetKey } from '../../domain/chain.ts';
+import type { TipSetKey } from '../../domain/chain/chain.ts';
+import type { SignedMessage } from '../../domain/chain/message.ts';
 import type { CidText, Epoch } from '../../domain/ids.ts';
-import type { SignedMessage } from '../../domain/message.ts';
 import type { Receipt } from '../actor/apply.ts';
 import type { ChainEvent } from '../actor/events.ts';
 import type { StateTree } from '../actor/state.ts';

@@ -3,9 +3,9 @@
  * message that would fail is refused. Sources: Lotus `node/impl/full/gas.go`, `chain/stmgr/call.go`.
  */
 
-import { min } from '../../domain/fees.ts';
+import { min } from '../../domain/chain/fees.ts';
+import type { Message } from '../../domain/chain/message.ts';
 import { type AttoFil, attoFil } from '../../domain/ids.ts';
-import type { Message } from '../../domain/message.ts';
 import { type Applied, resolve } from '../actor/apply.ts';
 import type { StateTree } from '../actor/state.ts';
 import { type Bid, BLOCK_GAS_LIMIT, highestFirst } from '../chain/base-fee.ts';

@@ -2,8 +2,9 @@
  * Finds an executed message. The result names the tipset with the receipt, which follows the including tipset. Source:
  * Lotus `chain/stmgr/searchwait.go`.
  */
+
+import type { Message, SignedMessage } from '../../domain/chain/message.ts';
 import type { CidText } from '../../domain/ids.ts';
-import type { Message, SignedMessage } from '../../domain/message.ts';
 import type { Executed, TipSetNode } from '../chain/tipset.ts';
 import { RpcError } from '../rpc-error.ts';
 

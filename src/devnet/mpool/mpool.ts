@@ -3,10 +3,10 @@
  * `chain/messagepool/messagepool.go` for local messages.
  */
 import { encodeSignedMessage, signedMessageCid } from '../../codec/chain/message.ts';
-import { setBounded } from '../../domain/bounded-map.ts';
+import type { Message, SignedMessage } from '../../domain/chain/message.ts';
+import { setBounded } from '../../domain/collections/bounded-map.ts';
 import type { CidText } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { Message, SignedMessage } from '../../domain/message.ts';
 import { resolve } from '../actor/apply.ts';
 import { storageGas } from '../actor/gas.ts';
 import { fil } from '../actor/monies.ts';

@@ -4,9 +4,10 @@
  *
  * Example: a sender's nonce 7 pays 1 per gas, and its nonce 8 pays 9 for as much gas. They form one chain that pays 5.
  */
+
+import { min } from '../../domain/chain/fees.ts';
+import type { Message } from '../../domain/chain/message.ts';
 import { assert } from '../../domain/errors.ts';
-import { min } from '../../domain/fees.ts';
-import type { Message } from '../../domain/message.ts';
 import { resolve } from '../actor/apply.ts';
 import type { StateTree } from '../actor/state.ts';
 import { BLOCK_GAS_LIMIT } from '../chain/base-fee.ts';

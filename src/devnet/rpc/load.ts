@@ -1,5 +1,5 @@
 /** Loads the tipset, actor or miner that a call names. Error texts match Lotus's. */
-import type { TipSetKey } from '../../domain/chain.ts';
+import type { TipSetKey } from '../../domain/chain/chain.ts';
 import type { CidText } from '../../domain/ids.ts';
 import { findMiner, resolve } from '../actor/apply.ts';
 import type { Account, Miner } from '../actor/state.ts';

@@ -3,9 +3,9 @@
 import { addAbortListener } from 'node:events';
 import { cidToJson, tipSetKeyToJson } from '../../codec/chain/lotus-json.ts';
 import { messageCid } from '../../codec/chain/message.ts';
-import { setBounded } from '../../domain/bounded-map.ts';
+import type { Message, SignedMessage } from '../../domain/chain/message.ts';
+import { setBounded } from '../../domain/collections/bounded-map.ts';
 import type { CidText } from '../../domain/ids.ts';
-import type { Message, SignedMessage } from '../../domain/message.ts';
 import { resolve } from '../actor/apply.ts';
 import { BLOCK_GAS_LIMIT } from '../chain/base-fee.ts';
 import type { FullNode } from '../full-node.ts';

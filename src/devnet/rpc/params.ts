@@ -8,10 +8,10 @@ import { messageFromJson, signedMessageFromJson } from '../../codec/chain/lotus-
 import { bitfieldFromJson } from '../../codec/chain/rle-plus.ts';
 import { readBytes } from '../../codec/json-read.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
-import type { TipSetKey } from '../../domain/chain.ts';
+import type { TipSetKey } from '../../domain/chain/chain.ts';
+import type { Message, SignedMessage } from '../../domain/chain/message.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import type { CidText } from '../../domain/ids.ts';
-import type { Message, SignedMessage } from '../../domain/message.ts';
 import { RpcError, rpcCode } from '../rpc-error.ts';
 
 export interface Decoder<T> {

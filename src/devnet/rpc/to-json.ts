@@ -4,8 +4,8 @@ import { cidToJson, messageToJson, signedMessageToJson, tipSetKeyToJson } from '
 import { messageCid, signedMessageCid } from '../../codec/chain/message.ts';
 import { bitfieldToJson } from '../../codec/chain/rle-plus.ts';
 import { writeBytes } from '../../codec/json-read.ts';
+import type { Message, SignedMessage } from '../../domain/chain/message.ts';
 import { attoFil } from '../../domain/ids.ts';
-import type { Message, SignedMessage } from '../../domain/message.ts';
 import type { Receipt } from '../actor/apply.ts';
 import type { SealedSector } from '../actor/sector-table.ts';
 import type { Deadline, Miner } from '../actor/state.ts';

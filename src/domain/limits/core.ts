@@ -1,5 +1,5 @@
 /** Timeouts and bounds of the core's rules. */
-import { PROVING_PERIOD_EPOCHS } from '../chain-timing.ts';
+import { PROVING_PERIOD_EPOCHS } from '../chain/chain-timing.ts';
 import { KIB, RENEW_MS } from './units.ts';
 
 const BEACON_MS = 30_000;

@@ -1,5 +1,5 @@
 /** The limits that an operator can meet. `npm run docs` makes docs/development/limits.md of the headings and comments. */
-import { PROVING_PERIOD_EPOCHS } from '../chain-timing.ts';
+import { PROVING_PERIOD_EPOCHS } from '../chain/chain-timing.ts';
 import { DAY_MS, KIB, RENEW_MS } from './units.ts';
 
 export const operatorLimits = {

@@ -1,5 +1,5 @@
 /** Limits of proofs that outside systems request. */
-import { msToClose } from '../chain-timing.ts';
+import { msToClose } from '../chain/chain-timing.ts';
 
 export const requestLimits = {
 	/** Callers that wait on one node, including those that share a request. Each kind of PoSt has its own count. */

@@ -25,14 +25,14 @@ import type {
 	SectorOnChain,
 	TipSet,
 	TipSetKey,
-} from '../../domain/chain.ts';
-import { openDeadline } from '../../domain/chain.ts';
+} from '../../domain/chain/chain.ts';
+import { openDeadline } from '../../domain/chain/chain.ts';
+import type { IncludedGas, IncludedMessage, Message, SignedMessage } from '../../domain/chain/message.ts';
 import { assert, PosterError } from '../../domain/errors.ts';
 import type { ActorId, AttoFil, CidText, DeadlineIndex, Epoch, Hex32, SectorNumber } from '../../domain/ids.ts';
 import { hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { IncludedGas, IncludedMessage, Message, SignedMessage } from '../../domain/message.ts';
-import type { FullNodeProgram } from '../../domain/setup.ts';
+import type { FullNodeProgram } from '../../domain/monitoring/setup.ts';
 import type { Telemetry } from '../../ports/telemetry.ts';
 import { ask, BRIEF_CALL_MS, type ChainRequest } from './calls/ask.ts';
 import type { Purpose } from './calls/call-queue.ts';

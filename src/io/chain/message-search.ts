@@ -1,7 +1,7 @@
 /** StateSearchMsg. Lotus, Forest and Venus differ in how they report a replaced or absent message. */
 import { cidToJson } from '../../codec/chain/lotus-json.ts';
 import { lookupFromJson } from '../../codec/chain/lotus-json-state.ts';
-import type { MessageLookup } from '../../domain/chain.ts';
+import type { MessageLookup } from '../../domain/chain/chain.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { type CidText, cidText } from '../../domain/ids.ts';
 import { ask } from './calls/ask.ts';

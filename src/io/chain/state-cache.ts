@@ -9,8 +9,8 @@
  * share-chain.ts passes each new head to `follow`, and gives proving and monitoring their own `reads`.
  */
 import { decodeDeadlineRoots, decodeMinerRoots, type MinerRoots } from '../../codec/chain/miner-state.ts';
-import { setBounded } from '../../domain/bounded-map.ts';
-import { isSamePartitions, type TipSet, type TipSetKey } from '../../domain/chain.ts';
+import { isSamePartitions, type TipSet, type TipSetKey } from '../../domain/chain/chain.ts';
+import { setBounded } from '../../domain/collections/bounded-map.ts';
 import { expected, isPosterError } from '../../domain/errors.ts';
 import type { ActorId, AttoFil, Epoch } from '../../domain/ids.ts';
 import type { Chain } from '../../ports/chain.ts';

@@ -1,7 +1,7 @@
 /** Implements `Log` with pino: one JSON object per line on stderr, or readable lines on a terminal. Command output uses stdout. */
 import { isatty } from 'node:tty';
 import { pino } from 'pino';
-import { setBounded } from '../../domain/bounded-map.ts';
+import { setBounded } from '../../domain/collections/bounded-map.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Log } from '../../ports/log.ts';

@@ -7,7 +7,7 @@
  * round, and a wrong digest discards the partial file.
  */
 import { isPosterError, PosterError } from '../../domain/errors.ts';
-import type { ParameterFile } from '../../domain/parameters.ts';
+import type { ParameterFile } from '../../domain/proofs/parameters.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { PartFile, type PartOptions } from './part-file.ts';
 import type { ParameterSource } from './source.ts';

@@ -5,7 +5,7 @@
 
 import { createHash, type Hash } from 'node:crypto';
 import { PosterError } from '../../domain/errors.ts';
-import { circuitName, type ParameterFile, PUBLISHED_PARAMETERS } from '../../domain/parameters.ts';
+import { circuitName, type ParameterFile, PUBLISHED_PARAMETERS } from '../../domain/proofs/parameters.ts';
 
 export class FileDigest {
 	readonly #file: ParameterFile;

@@ -3,7 +3,7 @@
 import { basename } from 'node:path';
 import { hasCode, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import type { ParameterFile } from '../../domain/parameters.ts';
+import type { ParameterFile } from '../../domain/proofs/parameters.ts';
 import { mounts } from '../../mounts/index.ts';
 import { FileDigest } from './file-digest.ts';
 

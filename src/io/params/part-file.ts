@@ -4,7 +4,7 @@
  */
 import { constants, type FileHandle, open, rename } from 'node:fs/promises';
 import { hasCode, isPosterError } from '../../domain/errors.ts';
-import type { ParameterFile } from '../../domain/parameters.ts';
+import type { ParameterFile } from '../../domain/proofs/parameters.ts';
 import { FileDigest } from './file-digest.ts';
 import { digestFile, ioError, readerOf } from './inspect.ts';
 

@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import { unescape as percentDecode } from 'node:querystring';
 import { hasCode, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import type { ParameterFile } from '../../domain/parameters.ts';
+import type { ParameterFile } from '../../domain/proofs/parameters.ts';
 import { unquote } from '../../input/values.ts';
 import { failureOf, fetchThroughProxy } from '../../internet/connections.ts';
 import { ProxyError } from '../../internet/proxy-rules.ts';

@@ -1,7 +1,7 @@
 /** Reads a sector from the first of several places that can prove it, without waiting out one that hangs. */
 import { SECTOR_FAILURES, type SectorChallenge } from '../../codec/mesh/vanilla.ts';
 import { limits } from '../../domain/limits.ts';
-import { isWindowProofType } from '../../domain/proof.ts';
+import { isWindowProofType } from '../../domain/proofs/proof.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { VanillaResult } from '../../ports/vanilla.ts';
 

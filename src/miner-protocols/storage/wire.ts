@@ -8,7 +8,7 @@ import { commROfSealedCid, sealedCidOfCommR } from '../../codec/chain/cid.ts';
 import type { ManifestSector } from '../../codec/mesh/manifest.ts';
 import type { SectorChallenge } from '../../codec/mesh/vanilla.ts';
 import type { SectorNumber } from '../../domain/ids.ts';
-import { type PoStProofType, proofShape } from '../../domain/proof.ts';
+import { type PoStProofType, proofShape } from '../../domain/proofs/proof.ts';
 import { sectorField } from '../input.ts';
 
 /** Filecoin numbers its proof types in groups of five, one for each sector size. Seal proofs 5 to 9 are V1_1. */

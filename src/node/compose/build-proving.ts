@@ -7,7 +7,7 @@
  */
 import { join } from 'node:path';
 import { PosterError } from '../../domain/errors.ts';
-import type { PoStProofType } from '../../domain/proof.ts';
+import type { PoStProofType } from '../../domain/proofs/proof.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import type { Spool } from '../../ports/vanilla.ts';
 import { Prober } from '../base/membership/prober.ts';

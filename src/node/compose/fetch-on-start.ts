@@ -6,7 +6,7 @@
 import { meshKeyOf } from '../../codec/mesh/mesh-key.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { mayBeQuiet } from '../../domain/neighbours.ts';
-import { circuitName, type ParameterFile } from '../../domain/parameters.ts';
+import { circuitName, type ParameterFile } from '../../domain/proofs/parameters.ts';
 import { createLibp2pMesh } from '../../io/libp2p/create-mesh.ts';
 import { createClock } from '../../io/observe/clock.ts';
 import { createLog } from '../../io/observe/log.ts';

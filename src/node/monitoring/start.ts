@@ -15,9 +15,9 @@
  * keep throwing, dead-man.ts pages after about three minutes.
  */
 import { minerAddress } from '../../codec/chain/address.ts';
-import { rowOf } from '../../domain/alarms.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
+import { rowOf } from '../../domain/monitoring/alarms.ts';
 import type { Needs } from '../base/node-base.ts';
 import { overloadPauseMs, routinePauseMs } from '../base/runtime/pace.ts';
 import { attachedPrograms } from '../programs/index.ts';

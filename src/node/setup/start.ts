@@ -1,8 +1,8 @@
 /** Lets new machines join through this node, follows rotations of the mesh key, and shares the node's parameters. */
 
 import { isPosterError } from '../../domain/errors.ts';
-import { sectorSizeOf } from '../../domain/parameters.ts';
-import type { PoStProofType } from '../../domain/proof.ts';
+import { sectorSizeOf } from '../../domain/proofs/parameters.ts';
+import type { PoStProofType } from '../../domain/proofs/proof.ts';
 import type { Chain } from '../../ports/chain.ts';
 import type { RosterKeeper } from '../base/membership/roster-keeper.ts';
 import type { Needs } from '../base/node-base.ts';

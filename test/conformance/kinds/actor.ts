@@ -22,10 +22,10 @@ import {
 import { makeGenesis } from '../../../src/devnet/genesis.ts';
 import { REAL_POLICY as policy, provingPeriod } from '../../../src/devnet/policy.ts';
 import { Bitfield, unionOf } from '../../../src/domain/bitfield.ts';
-import { type PartitionState, sectorsToProve } from '../../../src/domain/chain.ts';
+import { type PartitionState, sectorsToProve } from '../../../src/domain/chain/chain.ts';
+import type { Message } from '../../../src/domain/chain/message.ts';
 import { epoch, hex32 } from '../../../src/domain/ids.ts';
-import type { Message } from '../../../src/domain/message.ts';
-import { PROOF_BYTES } from '../../../src/domain/proof.ts';
+import { PROOF_BYTES } from '../../../src/domain/proofs/proof.ts';
 import type { Random } from '../../sim/common/random.ts';
 import type { Kind, Tools } from '../kind.ts';
 import { PARTITION_SECTORS, someEpoch, someLoss, someMiner, someSectors, times, unhex } from '../shapes.ts';

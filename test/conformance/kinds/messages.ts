@@ -23,8 +23,8 @@ import {
 	signedMessageCid,
 } from '../../../src/codec/chain/message.ts';
 import { encodeMinerCall } from '../../../src/codec/chain/miner-params.ts';
+import type { SignedMessage } from '../../../src/domain/chain/message.ts';
 import { attoFil, hex32 } from '../../../src/domain/ids.ts';
-import type { SignedMessage } from '../../../src/domain/message.ts';
 import type { Random } from '../../sim/common/random.ts';
 import { assertAsStrict, type Kind } from '../kind.ts';
 import {

@@ -10,8 +10,8 @@ import {
 	minerMethod,
 } from '../../../src/codec/chain/miner-params.ts';
 import { bitfieldToJson } from '../../../src/codec/chain/rle-plus.ts';
+import type { MinerCall } from '../../../src/domain/chain/message.ts';
 import { deadlineIndex } from '../../../src/domain/ids.ts';
-import type { MinerCall } from '../../../src/domain/message.ts';
 import type { Random } from '../../sim/common/random.ts';
 import { assertAsStrict, type Kind, type Tools } from '../kind.ts';
 import { damaged, hex, someCall, someInteger, unhex } from '../shapes.ts';

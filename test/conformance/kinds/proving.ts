@@ -6,7 +6,7 @@ import { deadlineInfo, declarationDeadline, disputable, periodStartOf } from '..
 import { provingPeriod, REAL_POLICY } from '../../../src/devnet/policy.ts';
 import { epoch } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';
-import { PROOF_BYTES, proofShape } from '../../../src/domain/proof.ts';
+import { PROOF_BYTES, proofShape } from '../../../src/domain/proofs/proof.ts';
 import { deadlineAfter, dueDeadlines } from '../../../src/node/proving/chain/due-deadlines.ts';
 import type { Kind } from '../kind.ts';
 import { hex, someBytes, someEpoch, someInteger, someMiner, unhex } from '../shapes.ts';

@@ -5,7 +5,7 @@ import { chmodSync, cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statfsS
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
-import { parameterFiles } from '../../../src/domain/parameters.ts';
+import { parameterFiles } from '../../../src/domain/proofs/parameters.ts';
 import { NativeVerifier } from '../../../src/io/native/proving/verifier.ts';
 import { isDenied } from '../../../src/io/native/storage/storage-texts.ts';
 import { NativeVanillaSource } from '../../../src/io/native/storage/vanilla-source.ts';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { parameterFiles } from '../../../src/domain/parameters.ts';
+import { parameterFiles } from '../../../src/domain/proofs/parameters.ts';
 import { fetchReceiver } from '../../../src/internet/connections.ts';
 import { openSocket, post } from '../../../src/io/chain/rpc/json-rpc.ts';
 import { postToFullNode } from '../../../src/io/chain/rpc/rpc-request.ts';

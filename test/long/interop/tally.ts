@@ -1,6 +1,6 @@
 /** One adapter's results. `verified` counts proofs that passed an independent check, and `failed` counts failed steps. */
 import assert from 'node:assert/strict';
-import { PROOF_BYTES, proofShape } from '../../../src/domain/proof.ts';
+import { PROOF_BYTES, proofShape } from '../../../src/domain/proofs/proof.ts';
 import type { Verifier } from '../../../src/ports/verifier.ts';
 
 export class Tally {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { parameterFiles } from '../../../src/domain/parameters.ts';
+import { parameterFiles } from '../../../src/domain/proofs/parameters.ts';
 import type { NativeChild } from '../../../src/io/native/worker/native-child.ts';
 import { encodeSectorList } from '../../../src/io/native/worker/sector-list.ts';
 import type { PostStatement } from '../../../src/ports/verifier.ts';

@@ -3,7 +3,7 @@ import { copyFile, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Cluster } from '../../../src/cli/demo/cluster.ts';
 import type { MemberPlan } from '../../../src/cli/demo/mesh-homes.ts';
-import { parameterFiles } from '../../../src/domain/parameters.ts';
+import { parameterFiles } from '../../../src/domain/proofs/parameters.ts';
 import { runNative } from '../../../src/io/native/worker/one-shot.ts';
 import type { Tools } from '../../support/fleet.ts';
 import { writeZeroSectors } from '../../support/zero-sectors.ts';

@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { DEVNET_SECTORS } from '../../../src/devnet/genesis.ts';
-import { proofShape } from '../../../src/domain/proof.ts';
+import { proofShape } from '../../../src/domain/proofs/proof.ts';
 import { fleetMiners } from '../../support/fleet.ts';
 import { FIRST_FARM_SECTOR } from '../../support/sector-farm.ts';
 import { parseProvers } from '../../support/slot-fleet.ts';

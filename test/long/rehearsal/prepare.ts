@@ -4,7 +4,7 @@ import { mkdir, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { prepareNative } from '../../../src/cli/demo/preparation.ts';
 import { progressText } from '../../../src/cli/demo/progress-text.ts';
-import { PUBLISHED_PARAMETERS } from '../../../src/domain/parameters.ts';
+import { PUBLISHED_PARAMETERS } from '../../../src/domain/proofs/parameters.ts';
 import { runNative } from '../../../src/io/native/worker/one-shot.ts';
 import { checkParameterLayout } from '../../../src/io/params/inspect.ts';
 import { bytesText } from '../../../src/text/format.ts';

@@ -7,7 +7,7 @@ import { encodeManifest, manifestRoot } from '../../../src/codec/mesh/manifest.t
 import { sha256Hex } from '../../../src/codec/mesh/work-id.ts';
 import type { ChainView, ChallengeView, PoolMessage } from '../../../src/core/api.ts';
 import { Bitfield, unionOf } from '../../../src/domain/bitfield.ts';
-import { shapeOf } from '../../../src/domain/gas.ts';
+import { shapeOf } from '../../../src/domain/chain/gas.ts';
 import {
 	type ActorId,
 	actorId,

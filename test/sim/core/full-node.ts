@@ -1,9 +1,9 @@
 /** A machine's full node, with its head and mpool. It outlives the poster-node process and has its own faults. */
 import { bytesToHex } from '@noble/hashes/utils.js';
 import type { ChainView, PoolMessage } from '../../../src/core/api.ts';
-import type { MessageLookup } from '../../../src/domain/chain.ts';
+import type { MessageLookup } from '../../../src/domain/chain/chain.ts';
+import type { Message } from '../../../src/domain/chain/message.ts';
 import { attoFil, type CidText, cidText, epoch } from '../../../src/domain/ids.ts';
-import type { Message } from '../../../src/domain/message.ts';
 import { poolOf } from '../../../src/node/proving/chain/view-reader.ts';
 import type { Heap } from '../common/heap.ts';
 import type { Random } from '../common/random.ts';

@@ -5,8 +5,8 @@
  */
 import { gasOf } from '../../../src/devnet/actor/gas.ts';
 import { Bitfield, unionOf } from '../../../src/domain/bitfield.ts';
+import type { Gas, MinerCall } from '../../../src/domain/chain/message.ts';
 import { attoFil } from '../../../src/domain/ids.ts';
-import type { Gas, MinerCall } from '../../../src/domain/message.ts';
 import type { SimChain } from './chain.ts';
 import type { SimNode } from './node.ts';
 import { indexOfSector, type Plan } from './plan.ts';

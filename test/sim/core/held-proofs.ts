@@ -8,7 +8,7 @@ import { epochNow, inspect } from '../../../src/core/runtime/index.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import type { WorkId } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';
-import { sendsNothing } from '../../../src/domain/mode.ts';
+import { sendsNothing } from '../../../src/domain/modes/mode.ts';
 import type { WorkItem } from '../../../src/domain/work.ts';
 import { isBudgetTight } from './fee-oracle.ts';
 import type { SimNode } from './node.ts';

@@ -20,7 +20,7 @@ import { compareResults } from '../../../src/core/proofs/results.ts';
 import { epochNow, readStatement } from '../../../src/core/runtime/index.ts';
 import type { Hex32, WorkId } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';
-import { sendsNothing } from '../../../src/domain/mode.ts';
+import { sendsNothing } from '../../../src/domain/modes/mode.ts';
 import type { Write } from '../../../src/domain/write.ts';
 import type { SimNode } from './node.ts';
 import { isGoodProof } from './proofs.ts';

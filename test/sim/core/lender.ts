@@ -8,7 +8,7 @@
  * With `--fees`, a transfer may wait behind a proof that cannot pay.
  */
 import type { PoolMessage } from '../../../src/core/api.ts';
-import type { Message } from '../../../src/domain/message.ts';
+import type { Message } from '../../../src/domain/chain/message.ts';
 import { Random } from '../common/random.ts';
 import { FullNode } from './full-node.ts';
 import { receiptKey } from './tipset.ts';

@@ -5,8 +5,8 @@
 
 import { encodeMinerCall } from '../../../src/codec/chain/miner-params.ts';
 import type { Effect, EffectOf } from '../../../src/core/api.ts';
+import type { Message } from '../../../src/domain/chain/message.ts';
 import type { CidText } from '../../../src/domain/ids.ts';
-import type { Message } from '../../../src/domain/message.ts';
 import type { SimNode } from './node.ts';
 import type { World } from './world.ts';
 

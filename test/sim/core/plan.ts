@@ -4,7 +4,7 @@
  */
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { limits } from '../../../src/domain/limits.ts';
-import type { MinerMode } from '../../../src/domain/mode.ts';
+import type { MinerMode } from '../../../src/domain/modes/mode.ts';
 import type { Role } from '../../../src/domain/roster.ts';
 import { drawNullRounds, drawSectorNumbers } from '../common/mainnet.ts';
 import { Random } from '../common/random.ts';

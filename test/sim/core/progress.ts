@@ -14,7 +14,7 @@ import { closesBeforeAnyProof, eligibleSlots, pastNoReturn } from '../../../src/
 import { buildDigest } from '../../../src/core/sync/digest.ts';
 import type { WorkId } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';
-import { sendsNothing } from '../../../src/domain/mode.ts';
+import { sendsNothing } from '../../../src/domain/modes/mode.ts';
 import type { WorkItem } from '../../../src/domain/work.ts';
 import type { Slot } from './chain.ts';
 import type { SimNode } from './node.ts';

@@ -3,9 +3,9 @@ import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import { encodeMeshBitfield } from '../../../src/codec/chain/rle-plus.ts';
 import type { Bitfield } from '../../../src/domain/bitfield.ts';
+import type { Message } from '../../../src/domain/chain/message.ts';
 import type { WorkId } from '../../../src/domain/ids.ts';
-import type { Message } from '../../../src/domain/message.ts';
-import { PROOF_BYTES } from '../../../src/domain/proof.ts';
+import { PROOF_BYTES } from '../../../src/domain/proofs/proof.ts';
 
 const TAG_BYTES = 32;
 const MESSAGE_SIGNATURE_BYTES = 65;

@@ -1,7 +1,7 @@
 /** Runs one plan and returns its outcome. */
 
 import { Bitfield } from '../../../src/domain/bitfield.ts';
-import { sendsNothing } from '../../../src/domain/mode.ts';
+import { sendsNothing } from '../../../src/domain/modes/mode.ts';
 import { nameOf, type Slot, skipsOf } from './chain.ts';
 import { type Double, FORBIDDEN_DOUBLES } from './doubles.ts';
 import { judgeFees } from './fee-oracle.ts';

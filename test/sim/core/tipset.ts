@@ -1,8 +1,8 @@
 /** A tipset of the simulated chain, and the state after it. */
 import type { PoolMessage } from '../../../src/core/api.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
+import type { PostParams } from '../../../src/domain/chain/message.ts';
 import type { Hex32 } from '../../../src/domain/ids.ts';
-import type { PostParams } from '../../../src/domain/message.ts';
 
 /** A message in a tipset. */
 export interface Receipt {

@@ -6,7 +6,7 @@ import type { CoreConfig, EffectOf } from '../../../src/core/api.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { type ActorId, epoch, hex32, type NodeId, nodeId } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';
-import type { MinerMode } from '../../../src/domain/mode.ts';
+import type { MinerMode } from '../../../src/domain/modes/mode.ts';
 import type { RosterPeer } from '../../../src/domain/roster.ts';
 import type { WorkItem } from '../../../src/domain/work.ts';
 import { Heap } from '../common/heap.ts';

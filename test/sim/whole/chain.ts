@@ -6,7 +6,7 @@ import { deadlineInfo, nextNotElapsed } from '../../../src/devnet/deadlines.ts';
 import { createChain } from '../../../src/devnet/devnet.ts';
 import { exportedKey, type Key } from '../../../src/devnet/keys.ts';
 import type { Answer, RpcServer } from '../../../src/devnet/rpc/server.ts';
-import type { DeadlineInfo } from '../../../src/domain/chain.ts';
+import type { DeadlineInfo } from '../../../src/domain/chain/chain.ts';
 import type { Log } from '../../../src/ports/log.ts';
 import { TagVerifier, tagProof } from '../../support/fakes/tag-verifier.ts';
 import { chunksOf } from '../../support/programs/site.ts';

@@ -1,5 +1,5 @@
 /** The operator's webhooks, which all live on one host outside the mesh. */
-import type { Severity } from '../../../src/domain/alarms.ts';
+import type { Severity } from '../../../src/domain/monitoring/alarms.ts';
 import { ProcessClock, type VirtualTime } from './fakes/time.ts';
 import type { Web } from './fakes/web.ts';
 

@@ -6,7 +6,7 @@ import { createHash, hash } from 'node:crypto';
 import type { CommittedSector } from '../../../src/codec/mesh/manifest.ts';
 import type { SectorChallenge } from '../../../src/codec/mesh/vanilla.ts';
 import { hex32 } from '../../../src/domain/ids.ts';
-import { PROOF_BYTES, proofShape } from '../../../src/domain/proof.ts';
+import { PROOF_BYTES, proofShape } from '../../../src/domain/proofs/proof.ts';
 import type { PostStatement } from '../../../src/ports/verifier.ts';
 
 function stretched(text: string, bytes: number): Buffer {

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { blake2b } from '@noble/hashes/blake2.js';
 import { isPosterError, PosterError } from '../../../src/domain/errors.ts';
 import { hex32 } from '../../../src/domain/ids.ts';
-import { proofShape } from '../../../src/domain/proof.ts';
+import { proofShape } from '../../../src/domain/proofs/proof.ts';
 import type { ProofEngine, ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../../src/ports/prover.ts';
 import type { PostStatement, Verification, Verifier, VerifyingKey } from '../../../src/ports/verifier.ts';
 import { fakeProof, fakeVanilla, wrongStatement } from './fake-proofs.ts';

@@ -6,7 +6,7 @@ import type { SectorFailure, VanillaRequest } from '../../../src/codec/mesh/vani
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../src/domain/errors.ts';
 import type { ActorId, SectorNumber } from '../../../src/domain/ids.ts';
-import { proofShape } from '../../../src/domain/proof.ts';
+import { proofShape } from '../../../src/domain/proofs/proof.ts';
 import type { Clock } from '../../../src/ports/clock.ts';
 import type {
 	CheckVerdict,

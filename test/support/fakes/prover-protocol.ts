@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import type { CommittedSector } from '../../../src/codec/mesh/manifest.ts';
 import { type ActorId, hex32, sectorNumber } from '../../../src/domain/ids.ts';
-import { proofShape } from '../../../src/domain/proof.ts';
+import { proofShape } from '../../../src/domain/proofs/proof.ts';
 import { FrameDecoder, type FrameHeader, frameHead, type NativeFrame } from '../../../src/io/native/worker/frame.ts';
 import type { PostStatement } from '../../../src/ports/verifier.ts';
 

@@ -6,7 +6,7 @@
 import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parameterFiles } from '../../../src/domain/parameters.ts';
+import { parameterFiles } from '../../../src/domain/proofs/parameters.ts';
 
 const { POSTER_TEST_PUBLISHED } = process.env;
 const folder = POSTER_TEST_PUBLISHED ?? join(import.meta.dirname, '../../vectors/native/params');

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { PosterError } from '../../../src/domain/errors.ts';
 import { hex32 } from '../../../src/domain/ids.ts';
-import { PROOF_BYTES } from '../../../src/domain/proof.ts';
+import { PROOF_BYTES } from '../../../src/domain/proofs/proof.ts';
 import type { PostStatement, Verification, Verifier, VerifyingKey } from '../../../src/ports/verifier.ts';
 import { verifySignature } from '../verify-signature.ts';
 

@@ -9,7 +9,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { parameterFiles } from '../../../src/domain/parameters.ts';
+import { parameterFiles } from '../../../src/domain/proofs/parameters.ts';
 import { holdWhileExists } from './hold.ts';
 import { serveProver } from './prover-protocol.ts';
 import { forgeProof } from './trapdoor.ts';

@@ -3,7 +3,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { bls12_381 } from '@noble/curves/bls12-381.js';
 import { bytesToNumberBE, bytesToNumberLE } from '@noble/curves/utils.js';
-import { proofShape } from '../../../src/domain/proof.ts';
+import { proofShape } from '../../../src/domain/proofs/proof.ts';
 import type { PostStatement } from '../../../src/ports/verifier.ts';
 
 const G1 = bls12_381.G1.Point;

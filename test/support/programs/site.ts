@@ -10,7 +10,7 @@
  * test/whole/node/programs/programs.test.ts compares the node's predictions with what the models then do.
  */
 import { Bitfield } from '../../../src/domain/bitfield.ts';
-import type { DeadlineInfo } from '../../../src/domain/chain.ts';
+import type { DeadlineInfo } from '../../../src/domain/chain/chain.ts';
 import type { Clock } from '../../../src/ports/clock.ts';
 import type { PostStatement } from '../../../src/ports/verifier.ts';
 

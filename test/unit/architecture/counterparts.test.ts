@@ -1,7 +1,7 @@
 /** Some changes need a second edit elsewhere, which the type checker does not ask for. These tests find a missing one. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ALARMS } from '../../../src/domain/alarms.ts';
+import { ALARMS } from '../../../src/domain/monitoring/alarms.ts';
 import { PATH_KEYS, RELOADABLE } from '../../../src/node/base/config/reload/reloadable.ts';
 import { sourceOf } from '../docs/source.ts';
 

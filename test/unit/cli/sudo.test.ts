@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { program } from '../../../src/cli/program.ts';
-import { tokenAdvice } from '../../../src/domain/setup.ts';
+import { tokenAdvice } from '../../../src/domain/monitoring/setup.ts';
 import { bodyLines, forService, notificationText } from '../../../src/node/monitoring/notifications/notification.ts';
 import { withSudo, withSudoIn } from '../../../src/text/sudo.ts';
 import { cliWith } from '../../support/cli.ts';

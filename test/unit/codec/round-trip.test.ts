@@ -14,7 +14,7 @@ import { decodeVanillaRequest, encodeVanillaRequest } from '../../../src/codec/m
 import { decodeWinningRequest, encodeWinningRequest } from '../../../src/codec/mesh/winning-wire.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { isPosterError } from '../../../src/domain/errors.ts';
-import { proofShape } from '../../../src/domain/proof.ts';
+import { proofShape } from '../../../src/domain/proofs/proof.ts';
 import { ROLES, withoutSender } from '../../../src/domain/roster.ts';
 import { fc } from '../../support/seeded.ts';
 import {

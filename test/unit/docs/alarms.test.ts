@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { TEXTS } from '../../../src/domain/alarm-texts.ts';
+import { TEXTS } from '../../../src/domain/monitoring/alarm-texts.ts';
 import { page } from '../../support/pages.ts';
 import { alarmCodes } from './source.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { adviceOf, tokenAdvice } from '../../../src/domain/setup.ts';
+import { adviceOf, tokenAdvice } from '../../../src/domain/monitoring/setup.ts';
 import { withLogin } from '../../../src/node/programs/curio/login.ts';
 import { type Found, faultOf, findCommands, startsLikeCommand } from '../../support/program-commands.ts';
 import { sources } from '../architecture/sources.ts';

@@ -1,7 +1,7 @@
 /** Searches the source for codes that no table lists, such as those of errors. */
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ALARMS } from '../../../src/domain/alarms.ts';
+import { ALARMS } from '../../../src/domain/monitoring/alarms.ts';
 
 const repository = join(import.meta.dirname, '../../..');
 

@@ -10,7 +10,7 @@ import { submissionOf } from '../../../src/codec/mesh/submission.ts';
 import { postChallenge } from '../../../src/devnet/chain/randomness.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { limits } from '../../../src/domain/limits.ts';
-import { PROOF_BYTES } from '../../../src/domain/proof.ts';
+import { PROOF_BYTES } from '../../../src/domain/proofs/proof.ts';
 import { VanillaServer } from '../../../src/node/proving/storage/vanilla-server.ts';
 import { NETWORK } from '../../sim/whole/chain.ts';
 import { DiskSource, WINDOW_TYPE } from '../../sim/whole/fakes/disk.ts';

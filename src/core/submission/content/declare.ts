@@ -12,7 +12,7 @@
  * nonce 8.
  */
 
-import { findShortfall, max, STAYS_FAULTY } from '../../../domain/fees.ts';
+import { findShortfall, max, STAYS_FAULTY } from '../../../domain/chain/fees.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { ChainView, EventOf } from '../../api.ts';
 import { isSynced, selfHasRole, senderOf } from '../../membership/index.ts';

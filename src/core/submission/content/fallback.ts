@@ -15,7 +15,7 @@
  */
 
 import { Bitfield } from '../../../domain/bitfield.ts';
-import { findShortfall } from '../../../domain/fees.ts';
+import { findShortfall } from '../../../domain/chain/fees.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { ChainView, EventOf, RequestedProof } from '../../api.ts';
 import type { Partition } from '../../deadlines/index.ts';

@@ -10,8 +10,8 @@
 
 import { readRecovery } from '../../../codec/mesh/recovery.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
+import type { RecoveryItem } from '../../../domain/chain/recovery.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { RecoveryItem } from '../../../domain/recovery.ts';
 import type { EventOf } from '../../api.ts';
 import { hasRole, selfHasRole, senderOf } from '../../membership/index.ts';
 import { clearAlarm, clearAlarmsOf, ignore, isEpochReached, type StatementOf } from '../../runtime/index.ts';

@@ -16,11 +16,11 @@
  *     the first message, if it is signed only at 154          400      1,400
  */
 
-import { max, min } from '../../../domain/fees.ts';
-import { BLOCK_GAS_LIMIT } from '../../../domain/gas.ts';
+import { max, min } from '../../../domain/chain/fees.ts';
+import { BLOCK_GAS_LIMIT } from '../../../domain/chain/gas.ts';
+import type { Gas } from '../../../domain/chain/message.ts';
 import { attoFil } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Gas } from '../../../domain/message.ts';
 import type { ChainView } from '../../api.ts';
 import { isInMpool, isLive, messagesFor, messagesFrom } from '../messages.ts';
 import type { Message, Target, Uses } from '../state.ts';

@@ -14,10 +14,10 @@
  *     6 nanoFIL    none         7.5 nanoFIL    it exceeds its half to pay 1.25 times the base fee
  */
 
-import { marketPrice, max, min } from '../../../domain/fees.ts';
+import { marketPrice, max, min } from '../../../domain/chain/fees.ts';
+import type { Gas } from '../../../domain/chain/message.ts';
 import { attoFil } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Gas } from '../../../domain/message.ts';
 import type { ChainView } from '../../api.ts';
 import { currentMessages, liveMessageOf, pendingMessages } from '../messages.ts';
 import type { Message, Target, Uses } from '../state.ts';

@@ -1,6 +1,6 @@
 /**
  * The gas limit that a partition's proof will need, for decisions that are made before its message is prepared. It is
- * the full node's estimate if there is one. Otherwise it comes from the model in domain/gas.ts, which errs upwards.
+ * the full node's estimate if there is one. Otherwise it comes from the model in domain/chain/gas.ts, which errs upwards.
  *
  * Invariant: an estimate is used only for a proof with the same skipped sectors, because skips change the gas.
  *
@@ -9,7 +9,7 @@
  */
 
 import { Bitfield } from '../../../domain/bitfield.ts';
-import { proofGas } from '../../../domain/gas.ts';
+import { proofGas } from '../../../domain/chain/gas.ts';
 import type { ChainView, ChallengeView } from '../../api.ts';
 import { manifestOf, type Partition } from '../../deadlines/index.ts';
 import { isAccepted, messagesFor } from '../messages.ts';

@@ -21,8 +21,8 @@
  * Before epoch 152, nothing is signed again while another partition is about to get a message. That one takes nonce 7.
  */
 
+import type { MinerCall } from '../../../domain/chain/message.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { MinerCall } from '../../../domain/message.ts';
 import type { ChainView } from '../../api.ts';
 import { bidAt, gasOf, mayLandAt } from '../fees/fee-policy.ts';
 import { projectedBaseFee } from '../fees/funds.ts';

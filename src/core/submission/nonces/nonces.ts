@@ -18,9 +18,9 @@
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { minerMethod } from '../../../codec/chain/miner-params.ts';
+import type { MinerCall } from '../../../domain/chain/message.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { MinerCall } from '../../../domain/message.ts';
 import type { ChainView, PoolMessage } from '../../api.ts';
 import { connectedPeers, isPresent } from '../../membership/index.ts';
 import { tipOf } from '../fees/fee-policy.ts';

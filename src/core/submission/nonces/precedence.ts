@@ -11,9 +11,9 @@
  * yields at once. The cheaper proof takes nonce 7, and the other partition gets a new message when it can pay.
  */
 
-import { marketPrice } from '../../../domain/fees.ts';
+import { marketPrice } from '../../../domain/chain/fees.ts';
+import type { MinerCall } from '../../../domain/chain/message.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { MinerCall } from '../../../domain/message.ts';
 import type { ChainView } from '../../api.ts';
 import { logDecision } from '../../runtime/index.ts';
 import { proofToSend } from '../content/fallback.ts';

@@ -10,8 +10,8 @@
  * proof. If those queries keep failing, it raises the alarm from 180.
  */
 
-import { ALARMS, CODES } from '../../../domain/alarms.ts';
 import { limits } from '../../../domain/limits.ts';
+import { ALARMS, CODES } from '../../../domain/monitoring/alarms.ts';
 import type { ChainView, EventOf } from '../../api.ts';
 import { markPosted, type Partition, partitionsIn, partitionsOf, raisePartitionAlarm } from '../../deadlines/index.ts';
 import { alarmFacts, clearAlarm, del, emit, keys, put, type Runtime, writeNumbers } from '../../runtime/index.ts';

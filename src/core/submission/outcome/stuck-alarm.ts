@@ -10,9 +10,9 @@
  */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
-import type { Diagnosis } from '../../../domain/alarms.ts';
-import { findShortfall, pricesText, priceText } from '../../../domain/fees.ts';
+import { findShortfall, pricesText, priceText } from '../../../domain/chain/fees.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { Diagnosis } from '../../../domain/monitoring/alarms.ts';
 import type { ChainView } from '../../api.ts';
 import { alarmFacts, clearAlarm, raiseAlarm, updateAlarm } from '../../runtime/index.ts';
 import { gasOf, tipOf } from '../fees/fee-policy.ts';

@@ -16,7 +16,7 @@ import type { Submission } from '../../../codec/mesh/submission.ts';
 import { shortHash } from '../../../codec/mesh/work-id.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { PROOF_BYTES } from '../../../domain/proof.ts';
+import { PROOF_BYTES } from '../../../domain/proofs/proof.ts';
 import { type Partition, raisePartitionAlarm } from '../../deadlines/index.ts';
 import { hasRole, senderOf } from '../../membership/index.ts';
 import { ignore, logDecision, type StatementOf } from '../../runtime/index.ts';

@@ -8,7 +8,7 @@
  * limit is 0.1 FIL. The hold ends as soon as the market price exceeds 1 nanoFIL, although the limit would pay up to 2.
  */
 
-import { findShortfall } from '../../../domain/fees.ts';
+import { findShortfall } from '../../../domain/chain/fees.ts';
 import { epoch } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { ChainView } from '../../api.ts';

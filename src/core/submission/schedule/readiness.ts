@@ -16,7 +16,7 @@
 
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { softwareMaySend } from '../../../domain/mode.ts';
+import { softwareMaySend } from '../../../domain/modes/mode.ts';
 import type { UnsentReason } from '../../../domain/wait-reasons.ts';
 import type { ChainView } from '../../api.ts';
 import { type Partition, partitionsIn } from '../../deadlines/index.ts';

@@ -10,9 +10,9 @@
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { Submission } from '../../../codec/mesh/submission.ts';
-import type { Shortfall } from '../../../domain/fees.ts';
+import type { Shortfall } from '../../../domain/chain/fees.ts';
+import type { PostParams } from '../../../domain/chain/message.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { PostParams } from '../../../domain/message.ts';
 import type { ActorRefusal, ChainView, EventOf, PoolMessage } from '../../api.ts';
 import type { Partition } from '../../deadlines/index.ts';
 import { senderOf } from '../../membership/index.ts';

@@ -12,8 +12,8 @@
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
+import type { PostParams } from '../../../domain/chain/message.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { PostParams } from '../../../domain/message.ts';
 import type { ChainView, EventOf, PoolMessage } from '../../api.ts';
 import { markPosted, type Partition } from '../../deadlines/index.ts';
 import { emit } from '../../runtime/index.ts';

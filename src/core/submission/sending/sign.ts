@@ -12,10 +12,10 @@
 import { equalBytes } from '../../../codec/cbor.ts';
 import { encodeMinerCall } from '../../../codec/chain/miner-params.ts';
 import type { Submission } from '../../../codec/mesh/submission.ts';
-import { findShortfall, max } from '../../../domain/fees.ts';
+import { findShortfall, max } from '../../../domain/chain/fees.ts';
+import { FIRST_ACTOR_EXIT, type MinerCall } from '../../../domain/chain/message.ts';
 import type { CidText } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { FIRST_ACTOR_EXIT, type MinerCall } from '../../../domain/message.ts';
 import type { ChainView, EffectOf, EventOf } from '../../api.ts';
 import { nameOf, selfHasRole, senderOf } from '../../membership/index.ts';
 import { emit, logDecision } from '../../runtime/index.ts';

@@ -3,7 +3,7 @@
 import { raceSignal } from 'race-signal';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { FullNodeProgram } from '../../../domain/setup.ts';
+import type { FullNodeProgram } from '../../../domain/monitoring/setup.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Http } from '../../../ports/http.ts';
 import type { Metrics } from '../../../ports/metrics.ts';

@@ -1,6 +1,6 @@
 /** Refuses a full node that serves another network. failover.ts runs this check before it uses a full node. */
 import { readString } from '../../../codec/json-read.ts';
-import { canonicalNetwork } from '../../../domain/network.ts';
+import { canonicalNetwork } from '../../../domain/chain/network.ts';
 import type { Log } from '../../../ports/log.ts';
 import { ask, type ChainRequest } from '../calls/ask.ts';
 import type { RpcEndpoint } from '../calls/rpc-endpoint.ts';

@@ -9,7 +9,7 @@ import { raceSignal } from 'race-signal';
 import { tipSetKeyToJson } from '../../../codec/chain/lotus-json.ts';
 import { tipSetFromJson } from '../../../codec/chain/lotus-json-state.ts';
 import { readBigInt, readList, readObject } from '../../../codec/json-read.ts';
-import type { TipSet } from '../../../domain/chain.ts';
+import type { TipSet } from '../../../domain/chain/chain.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';

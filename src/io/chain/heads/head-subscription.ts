@@ -10,7 +10,7 @@
 import { addAbortListener } from 'node:events';
 import { WebSocket } from 'ws';
 import { headChangesFromJson } from '../../../codec/chain/lotus-json-state.ts';
-import type { HeadChange } from '../../../domain/chain.ts';
+import type { HeadChange } from '../../../domain/chain/chain.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { RpcEndpoint } from '../calls/rpc-endpoint.ts';

@@ -9,7 +9,7 @@
  */
 
 import { raceSignal } from 'race-signal';
-import type { HeadChange, TipSet } from '../../../domain/chain.ts';
+import type { HeadChange, TipSet } from '../../../domain/chain/chain.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { LastingError } from '../../../ports/lasting-error.ts';

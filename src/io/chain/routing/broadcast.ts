@@ -6,11 +6,11 @@
  */
 import { cidFromJson, signedMessageToJson } from '../../../codec/chain/lotus-json.ts';
 import { signedMessageCid } from '../../../codec/chain/message.ts';
-import { setBounded } from '../../../domain/bounded-map.ts';
+import type { Message, SignedMessage } from '../../../domain/chain/message.ts';
+import { setBounded } from '../../../domain/collections/bounded-map.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { CidText } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Message, SignedMessage } from '../../../domain/message.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import { ask } from '../calls/ask.ts';

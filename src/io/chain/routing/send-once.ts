@@ -10,8 +10,8 @@
  */
 import { randomUUID } from 'node:crypto';
 import { messageToJson, signedMessageFromJson } from '../../../codec/chain/lotus-json.ts';
+import type { Message, SignedMessage } from '../../../domain/chain/message.ts';
 import { expected, type PosterError } from '../../../domain/errors.ts';
-import type { Message, SignedMessage } from '../../../domain/message.ts';
 import { ask, type ChainRequest } from '../calls/ask.ts';
 import type { RpcEndpoint } from '../calls/rpc-endpoint.ts';
 import { isUnreachable } from '../rpc/errors.ts';

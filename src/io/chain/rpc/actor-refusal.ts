@@ -1,7 +1,7 @@
 /** Interprets the error with which a full node refuses a gas estimate or a message. */
 import type { ActorRefusal } from '../../../core/api.ts';
+import { FIRST_ACTOR_EXIT } from '../../../domain/chain/message.ts';
 import { isPosterError, type PosterError } from '../../../domain/errors.ts';
-import { FIRST_ACTOR_EXIT } from '../../../domain/message.ts';
 
 /**
  * The exit code of a message that the full node has executed:

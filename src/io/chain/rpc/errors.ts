@@ -3,7 +3,7 @@
  * 400 or 500 and a JSON body, and a bare 401 for a bad token.
  */
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
-import type { Step } from '../../../domain/setup.ts';
+import type { Step } from '../../../domain/monitoring/setup.ts';
 import { failureOf } from '../../../internet/connections.ts';
 import { ProxyError } from '../../../internet/proxy-rules.ts';
 import { type Answer, answerText, isWebPage } from '../../../internet/server-text.ts';

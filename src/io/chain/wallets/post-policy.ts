@@ -5,9 +5,9 @@
  */
 import { addressText, minerAddress, parseAddress } from '../../../codec/chain/address.ts';
 import { encodeMinerCall } from '../../../codec/chain/miner-params.ts';
+import type { Gas, Message, MinerCall } from '../../../domain/chain/message.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { type ActorId, type AttoFil, attoFil } from '../../../domain/ids.ts';
-import type { Gas, Message, MinerCall } from '../../../domain/message.ts';
 
 export interface WalletOptions {
 	/** Each miner's sender (f1 or f3). It is read on every use because a new roster may change it. */

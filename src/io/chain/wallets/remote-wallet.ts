@@ -4,9 +4,9 @@
  */
 import { parseAddress } from '../../../codec/chain/address.ts';
 import { messageCid, signingBytes } from '../../../codec/chain/message.ts';
+import type { Gas, Message, MinerCall, SignedMessage } from '../../../domain/chain/message.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import type { Gas, Message, MinerCall, SignedMessage } from '../../../domain/message.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Verifier } from '../../../ports/verifier.ts';
 import type { SendingWallet } from '../../../ports/wallet.ts';

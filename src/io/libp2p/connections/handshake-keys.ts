@@ -5,7 +5,7 @@
 import type { ConnectionEncrypter } from '@libp2p/interface';
 import { type NoiseComponents, noise } from '@libp2p/noise';
 import { MESH_KEY_BYTES, type MeshKey, meshKeyId } from '../../../codec/mesh/mesh-key.ts';
-import { setBounded } from '../../../domain/bounded-map.ts';
+import { setBounded } from '../../../domain/collections/bounded-map.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

@@ -4,7 +4,7 @@
  */
 import { BlockList, type SocketAddress } from 'node:net';
 import type { Multiaddr } from '@multiformats/multiaddr';
-import { setBounded } from '../../../domain/bounded-map.ts';
+import { setBounded } from '../../../domain/collections/bounded-map.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { hostOf } from '../connections/addresses.ts';
 import { TokenBucket } from './token-bucket.ts';

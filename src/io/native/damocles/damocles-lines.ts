@@ -4,7 +4,7 @@
  */
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
-import { PROOF_BYTES } from '../../../domain/proof.ts';
+import { PROOF_BYTES } from '../../../domain/proofs/proof.ts';
 import { frameError, type NativeFrame, NO_BODY, numberField, parseHeader, type WireFormat } from '../worker/frame.ts';
 
 const NEWLINE = 10;

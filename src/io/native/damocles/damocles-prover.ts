@@ -1,8 +1,8 @@
 /** Builds requests for a Damocles ext-prover. It takes local sector paths instead of vanilla proofs. */
 import { hexToBytes } from '@noble/hashes/utils.js';
 import type { ActorId, SectorNumber } from '../../../domain/ids.ts';
-import { sectorSizeOf } from '../../../domain/parameters.ts';
-import { isWindowProofType } from '../../../domain/proof.ts';
+import { sectorSizeOf } from '../../../domain/proofs/parameters.ts';
+import { isWindowProofType } from '../../../domain/proofs/proof.ts';
 import type { PostStatement } from '../../../ports/verifier.ts';
 import type { ProverDialect } from '../proving/prover.ts';
 import { findReplicaIn, findReplicas, type Replica } from '../storage/replica-files.ts';

@@ -8,7 +8,7 @@ import type { VanillaRequest } from '../../../codec/mesh/vanilla.ts';
 import { hasCode, isPosterError, PosterError } from '../../../domain/errors.ts';
 import { type SectorNumber, sectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { proofShape } from '../../../domain/proof.ts';
+import { proofShape } from '../../../domain/proofs/proof.ts';
 import { mounts } from '../../../mounts/index.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { CheckVerdict, Spool, SpoolSession, VanillaChecker } from '../../../ports/vanilla.ts';

@@ -3,7 +3,7 @@
  * `ready` frame, in which a worker describes itself at its start.
  */
 import { limits } from '../../../domain/limits.ts';
-import { PROOF_BYTES } from '../../../domain/proof.ts';
+import { PROOF_BYTES } from '../../../domain/proofs/proof.ts';
 import type {
 	GpuInfo,
 	GpuKernels,

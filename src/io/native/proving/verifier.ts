@@ -1,7 +1,7 @@
 /** `Verifier` over `poster-native verify`, which checks proofs and message signatures in a separate process. */
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { hex32 } from '../../../domain/ids.ts';
-import { PROOF_BYTES, proofTypeOf } from '../../../domain/proof.ts';
+import { PROOF_BYTES, proofTypeOf } from '../../../domain/proofs/proof.ts';
 import type { PostStatement, Verification, Verifier, VerifyingKey } from '../../../ports/verifier.ts';
 import { booleanField, type FrameHeader, frameError, numberField, textField } from '../worker/frame.ts';
 import type { NativeChild } from '../worker/native-child.ts';

@@ -9,7 +9,7 @@
  * `ObstacleNotes`, which caches the results.
  */
 import { dirname } from 'node:path';
-import { setBounded } from '../../../domain/bounded-map.ts';
+import { setBounded } from '../../../domain/collections/bounded-map.ts';
 import { mountOf, readMountTable } from '../../../mounts/mount-table.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { StorageProblem } from '../../../ports/vanilla.ts';

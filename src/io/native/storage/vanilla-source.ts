@@ -2,11 +2,11 @@
 
 import { addAbortListener } from 'node:events';
 import { SECTOR_FAILURES, type SectorFailure, type VanillaRequest } from '../../../codec/mesh/vanilla.ts';
-import { chunksOf } from '../../../domain/chunks.ts';
+import { chunksOf } from '../../../domain/collections/chunks.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { type ActorId, type SectorNumber, sectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { proofShape } from '../../../domain/proof.ts';
+import { proofShape } from '../../../domain/proofs/proof.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Holdings, VanillaResult, VanillaSource } from '../../../ports/vanilla.ts';
 import { frameError, type NativeFrame, numberField, textField } from '../worker/frame.ts';

@@ -2,7 +2,7 @@
  * A bootstrap address joins a mesh only from an empty home. A home that exists already has a mesh, and its node dials
  * no one else. So after `init`, `start --bootstrap` runs a second mesh, and the operator must be told.
  */
-import type { Diagnosis } from '../../../domain/alarms.ts';
+import type { Diagnosis } from '../../../domain/monitoring/alarms.ts';
 import type { Roster } from '../../../domain/roster.ts';
 import { shellCommand } from '../../../text/shell.ts';
 import { namedPeer } from '../config/values/peer-address.ts';

@@ -8,7 +8,7 @@ import { decodeMeshBitfield, encodeMeshBitfield } from '../../../codec/chain/rle
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { actorId, deadlineIndex, epoch, hex32, partitionIndex, sectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { isWindowProofType } from '../../../domain/proof.ts';
+import { isWindowProofType } from '../../../domain/proofs/proof.ts';
 import { bytes, count, sectorId, text, u53 } from './bounds.ts';
 import type { Query } from './queries.ts';
 

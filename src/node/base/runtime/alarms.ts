@@ -5,7 +5,7 @@
 
 import type { ItemFilter, View } from '../../../core/api.ts';
 import type { CoreReader } from '../../../core/reader.ts';
-import { type Alarm, alarmOf, type Code, type Facts } from '../../../domain/alarms.ts';
+import { type Alarm, alarmOf, type Code, type Facts } from '../../../domain/monitoring/alarms.ts';
 
 export interface AlarmListener {
 	alarm(alarm: Alarm): void;

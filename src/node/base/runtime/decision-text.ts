@@ -1,7 +1,7 @@
 /** The sentence that the log shows for a decision of the core. The line's other fields hold the details. */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { Decision } from '../../../core/api.ts';
-import type { RecoveryItem } from '../../../domain/recovery.ts';
+import type { RecoveryItem } from '../../../domain/chain/recovery.ts';
 import type { WorkItem } from '../../../domain/work.ts';
 import { countOf } from '../../../text/format.ts';
 

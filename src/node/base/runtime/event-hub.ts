@@ -2,10 +2,10 @@
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { Decision } from '../../../core/api.ts';
-import { TEXTS } from '../../../domain/alarm-texts.ts';
-import type { Alarm } from '../../../domain/alarms.ts';
+import type { RecoveryItem } from '../../../domain/chain/recovery.ts';
 import type { NodeId, WorkId } from '../../../domain/ids.ts';
-import type { RecoveryItem } from '../../../domain/recovery.ts';
+import { TEXTS } from '../../../domain/monitoring/alarm-texts.ts';
+import type { Alarm } from '../../../domain/monitoring/alarms.ts';
 import type { WorkItem } from '../../../domain/work.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';

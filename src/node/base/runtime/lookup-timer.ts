@@ -3,7 +3,7 @@
  * compose/effects.ts reports both moments.
  */
 import type { Decision } from '../../../core/api.ts';
-import { setBounded } from '../../../domain/bounded-map.ts';
+import { setBounded } from '../../../domain/collections/bounded-map.ts';
 import type { MonoMs, WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';

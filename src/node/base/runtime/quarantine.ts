@@ -11,7 +11,7 @@ import { z } from 'zod';
 import { parseJson } from '../../../codec/json-read.ts';
 import { sha256Hex, textHash } from '../../../codec/mesh/work-id.ts';
 import type { Event } from '../../../core/api.ts';
-import { setBounded } from '../../../domain/bounded-map.ts';
+import { setBounded } from '../../../domain/collections/bounded-map.ts';
 import { readSmallFile, writeFileAtomic } from '../home/files.ts';
 
 /** Maximum quarantined inputs, which are inputs that crashed the core. */

@@ -1,7 +1,7 @@
 /** The duration of each step of a partition on this node. Used only for reports such as `compute`. */
 import { cborInteger, cborTuple, decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
 import { cborWorkId, hexBytes } from '../../../codec/mesh/wire.ts';
-import { setBounded } from '../../../domain/bounded-map.ts';
+import { setBounded } from '../../../domain/collections/bounded-map.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { NodeId, WorkId } from '../../../domain/ids.ts';
 import type { Streams } from '../../../ports/streams.ts';

@@ -11,10 +11,10 @@
  */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { MemberView } from '../../../core/reader.ts';
-import { DRAINED_TITLE } from '../../../domain/alarm-texts.ts';
-import type { Alarm } from '../../../domain/alarms.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { DRAINED_TITLE } from '../../../domain/monitoring/alarm-texts.ts';
+import type { Alarm } from '../../../domain/monitoring/alarms.ts';
 import { OLDEST_RELEASE } from '../../../domain/releases.ts';
 import { isGranted, type Roster, type RosterPeer } from '../../../domain/roster.ts';
 import { countOf } from '../../../text/format.ts';

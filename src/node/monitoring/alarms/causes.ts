@@ -2,7 +2,7 @@
  * One fault raises many alarms: a dead disk also puts sectors at risk, and later makes a proof skip them. This file
  * decides which incident explains which, for the notifications, the verdict and the history. Start at `explain`.
  *
- * Each incident concerns a component, such as a storage path or a slot, and domain/path.ts says what each component
+ * Each incident concerns a component, such as a storage path or a slot, and domain/monitoring/path.ts says what each component
  * depends on. A cause must lie on its effect's path, and must not have begun clearly after it. `findCause` tries:
  *
  * 1. The effect's component uses the cause's on the same member, as a slot uses its parameter file.
@@ -18,8 +18,8 @@
  * Example: /mnt/1 fails, and causes the `sectors-at-risk` of that path. /mnt/2 fails ten seconds later. It has no cause,
  * but it and its own sectors are `groupedWith` /mnt/1. If /mnt/3 fails an hour later, it forms another group.
  */
-import { ALARMS, DEGRADED, UNDERPRICED } from '../../../domain/alarms.ts';
-import { COMPONENTS, type Component, type Dependencies } from '../../../domain/path.ts';
+import { ALARMS, DEGRADED, UNDERPRICED } from '../../../domain/monitoring/alarms.ts';
+import { COMPONENTS, type Component, type Dependencies } from '../../../domain/monitoring/path.ts';
 import type { Delays } from './delays.ts';
 import {
 	brokenBy,
@@ -43,7 +43,7 @@ const rankOf = ({ code }: Incident): number => RANKS.get(code) ?? RANKS.size;
 const byPreference = (a: Incident, b: Incident): number =>
 	rankOf(a) - rankOf(b) || a.sinceWallMs - b.sinceWallMs || a.id.localeCompare(b.id);
 
-/** The row of the incident's component in domain/path.ts. */
+/** The row of the incident's component in domain/monitoring/path.ts. */
 export function dependenciesOf({ component }: Incident): Dependencies {
 	return component === null ? {} : COMPONENTS[component];
 }

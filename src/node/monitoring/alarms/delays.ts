@@ -7,7 +7,7 @@
  * Example: on mainnet, `settleMs` is 30 s, `downMs` 45 s and `restartMs` 5 minutes. With epochs of a second or less,
  * they are 3 s, 10 s and 10 s.
  */
-import { PROVING_PERIOD_EPOCHS } from '../../../domain/chain-timing.ts';
+import { PROVING_PERIOD_EPOCHS } from '../../../domain/chain/chain-timing.ts';
 import { limits } from '../../../domain/limits.ts';
 
 /** Store writes must fail for this long to raise `store-stalled`. */

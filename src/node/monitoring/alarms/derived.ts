@@ -11,10 +11,10 @@
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ItemFilter, ItemView } from '../../../core/api.ts';
-import { CLOSED_TITLE, TEXTS } from '../../../domain/alarm-texts.ts';
-import type { Alarm } from '../../../domain/alarms.ts';
 import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { CLOSED_TITLE, TEXTS } from '../../../domain/monitoring/alarm-texts.ts';
+import type { Alarm } from '../../../domain/monitoring/alarms.ts';
 import type { Explanation } from '../observations/miner-software/deadlines/deadline-watch.ts';
 import { UNREADABLE_PARTITION } from './miss-cost.ts';
 

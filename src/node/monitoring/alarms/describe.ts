@@ -10,9 +10,9 @@
  * "f01000 deadline 7" and a count of 4.
  */
 import { hash } from 'node:crypto';
-import { TEXTS, textsOf } from '../../../domain/alarm-texts.ts';
-import { ALARMS, type Alarm, type Severity } from '../../../domain/alarms.ts';
 import { limits } from '../../../domain/limits.ts';
+import { TEXTS, textsOf } from '../../../domain/monitoring/alarm-texts.ts';
+import { ALARMS, type Alarm, type Severity } from '../../../domain/monitoring/alarms.ts';
 import type { SetupOf } from '../observations/members/setup.ts';
 import { type Incident, incidentSchema } from './incident.ts';
 

@@ -7,8 +7,8 @@
  * Example: `deadline-missed` with the subject "f01000 deadline 7" and no component gets `{ component: 'deadline',
  * miners: ['f01000'], deadline: 7 }`.
  */
-import { type Code, rowOf } from '../../../domain/alarms.ts';
-import { COMPONENTS, type Component } from '../../../domain/path.ts';
+import { type Code, rowOf } from '../../../domain/monitoring/alarms.ts';
+import { COMPONENTS, type Component } from '../../../domain/monitoring/path.ts';
 
 interface Received {
 	readonly code: string;

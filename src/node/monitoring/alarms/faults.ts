@@ -1,14 +1,14 @@
 /**
  * Answers what kind an incident is, and where on the proving path it lies: its component, members, miners and paths.
  *
- * Invariant: the kinds come from the catalogue in domain/alarms.ts. A code of a later release counts as a fault that
+ * Invariant: the kinds come from the catalogue in domain/monitoring/alarms.ts. A code of a later release counts as a fault that
  * needs a repair and breaks nothing.
  *
  * Example: `params-unusable` on the member c breaks the component `params`, which stops the role `prover` on c. If it
  * names no miner, it concerns all miners of c.
  */
-import { type Ending, rowOf } from '../../../domain/alarms.ts';
-import { COMPONENTS, type Component } from '../../../domain/path.ts';
+import { type Ending, rowOf } from '../../../domain/monitoring/alarms.ts';
+import { COMPONENTS, type Component } from '../../../domain/monitoring/path.ts';
 import type { Role } from '../../../domain/roster.ts';
 import type { Incident } from './incident.ts';
 

@@ -7,8 +7,8 @@
  * "Do the same for b." d is a separate fault, which is shown with its own text and fix.
  */
 
-import { DRAINED_TITLE, TEXTS } from '../../../domain/alarm-texts.ts';
-import type { Code, Severity } from '../../../domain/alarms.ts';
+import { DRAINED_TITLE, TEXTS } from '../../../domain/monitoring/alarm-texts.ts';
+import type { Code, Severity } from '../../../domain/monitoring/alarms.ts';
 import { joinFixes } from '../../../text/fix.ts';
 import { compareNames, countOf } from '../../../text/format.ts';
 import { minersText } from '../../../text/lists.ts';

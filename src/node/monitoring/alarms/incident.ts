@@ -8,10 +8,10 @@
  * severity and the texts of b, and `nodes: ['a', 'b']`.
  */
 import { z } from 'zod';
-import { rowOf } from '../../../domain/alarms.ts';
+import { inTurns } from '../../../domain/collections/turns.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Component } from '../../../domain/path.ts';
-import { inTurns } from '../../../domain/turns.ts';
+import { rowOf } from '../../../domain/monitoring/alarms.ts';
+import type { Component } from '../../../domain/monitoring/path.ts';
 import { fixText, shownText as text, wallMs } from '../../base/messaging/bounds.ts';
 import { withPlace } from './earlier-releases.ts';
 

@@ -21,9 +21,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/chain/address.ts';
-import { ALARMS, type Alarm, rowOf } from '../../../domain/alarms.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { ALARMS, type Alarm, rowOf } from '../../../domain/monitoring/alarms.ts';
 import type { Roster, RosterPeer } from '../../../domain/roster.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { fitStatement } from '../../base/messaging/bounds.ts';

@@ -8,10 +8,10 @@
  * `sectors-faulty` counts them, and `deadline-missed` gets 128 GiB of power.
  */
 import type { CoreReader } from '../../../core/reader.ts';
-import { ALARMS, type Alarm, alarmOf } from '../../../domain/alarms.ts';
-import { setBounded } from '../../../domain/bounded-map.ts';
+import { setBounded } from '../../../domain/collections/bounded-map.ts';
 import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { ALARMS, type Alarm, alarmOf } from '../../../domain/monitoring/alarms.ts';
 import type { MinerSummary } from '../observations/sectors/api.ts';
 
 /** The facts that make a warning of a late or missed partition without a readable sector. */

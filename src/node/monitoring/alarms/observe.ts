@@ -15,10 +15,10 @@
  */
 
 import type { CoreReader } from '../../../core/reader.ts';
-import { type Alarm, alarmOf } from '../../../domain/alarms.ts';
-import { setBounded } from '../../../domain/bounded-map.ts';
+import { setBounded } from '../../../domain/collections/bounded-map.ts';
 import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { type Alarm, alarmOf } from '../../../domain/monitoring/alarms.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { nodeView } from '../../base/runtime/alarms.ts';
 import type { MemberDirectory } from '../observations/members/members.ts';

@@ -14,10 +14,10 @@
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { CoreReader, PartitionView } from '../../../core/reader.ts';
-import type { Alarm } from '../../../domain/alarms.ts';
-import { setBounded } from '../../../domain/bounded-map.ts';
+import { setBounded } from '../../../domain/collections/bounded-map.ts';
 import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { Alarm } from '../../../domain/monitoring/alarms.ts';
 import type { MinerSummary } from '../observations/sectors/api.ts';
 import type { EndedEvents } from './ended-events.ts';
 import { endingOf } from './faults.ts';

@@ -11,7 +11,7 @@
  *     third failure     it is flapping, so it stays listed between failures, as a warning with `isPaused`
  *     30 min without    it is forgotten, and can be resolved
  */
-import { setBounded } from '../../../domain/bounded-map.ts';
+import { setBounded } from '../../../domain/collections/bounded-map.ts';
 import { limits } from '../../../domain/limits.ts';
 import { coarseDuration } from '../../../text/format.ts';
 import type { Delays } from './delays.ts';

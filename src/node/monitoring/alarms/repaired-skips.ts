@@ -10,7 +10,7 @@
  */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { CoreReader } from '../../../core/reader.ts';
-import { type Alarm, alarmOf, type Code } from '../../../domain/alarms.ts';
+import { type Alarm, alarmOf, type Code } from '../../../domain/monitoring/alarms.ts';
 import type { Health } from '../observations/sectors/api.ts';
 
 const SKIP_CODES: readonly Code[] = ['proof-held', 'unbacked-skip', 'many-skips'];

@@ -14,7 +14,7 @@
  */
 import type { ItemView } from '../../../core/api.ts';
 import type { CoreReader } from '../../../core/reader.ts';
-import { setBounded } from '../../../domain/bounded-map.ts';
+import { setBounded } from '../../../domain/collections/bounded-map.ts';
 import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 

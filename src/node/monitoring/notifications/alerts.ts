@@ -23,10 +23,10 @@
  * page. The third failure raises `alert-delivery`, which is sent to Alertmanager but not to the webhook.
  */
 
-import type { Severity } from '../../../domain/alarms.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { Severity } from '../../../domain/monitoring/alarms.ts';
 import { LastingError } from '../../../ports/lasting-error.ts';
 import type { Config } from '../../base/config/config.ts';
 import type { SharedValues } from '../../base/messaging/shared-values.ts';

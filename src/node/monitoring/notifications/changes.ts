@@ -24,7 +24,7 @@
  *     the disk is repaired         resolve   a warning follows for the 5 faulty sectors
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { Severity } from '../../../domain/alarms.ts';
+import type { Severity } from '../../../domain/monitoring/alarms.ts';
 import { isFaulty, isLossEvent, outlastsCause } from '../alarms/faults.ts';
 import { groupOf } from '../alarms/group.ts';
 import type { Incident } from '../alarms/incident.ts';

@@ -15,7 +15,7 @@
  *     another sector fails      atRisk 15, faulty 9, total 24   not covered
  */
 import { z } from 'zod';
-import type { Severity } from '../../../domain/alarms.ts';
+import type { Severity } from '../../../domain/monitoring/alarms.ts';
 import { isSmall } from '../../base/messaging/bounds.ts';
 import { brokenBy, isFaulty, isLossEvent, outlastsCause } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';

@@ -8,8 +8,8 @@
  * incident still dates from 10:00, and the history gets it with 20 sectors.
  */
 import { z } from 'zod';
-import { CLOSED_TITLE, TEXTS } from '../../../domain/alarm-texts.ts';
 import { expected } from '../../../domain/errors.ts';
+import { CLOSED_TITLE, TEXTS } from '../../../domain/monitoring/alarm-texts.ts';
 import { shownText, wallMs as wallTime } from '../../base/messaging/bounds.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { EventHub } from '../../base/runtime/event-hub.ts';

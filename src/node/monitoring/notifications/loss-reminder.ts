@@ -7,7 +7,7 @@
  * faulty: f01000 and f01001".
  */
 import { hash } from 'node:crypto';
-import { TEXTS } from '../../../domain/alarm-texts.ts';
+import { TEXTS } from '../../../domain/monitoring/alarm-texts.ts';
 import { LAST_RESORT } from '../../../text/fix.ts';
 import { compareNames, countOf, powerText } from '../../../text/format.ts';
 import { minersText } from '../../../text/lists.ts';

@@ -20,8 +20,8 @@
  *     `poster-node alerts ack …` stops the reminders, …     `ackLines`
  */
 
-import { ACCEPT_LOSS } from '../../../domain/alarm-texts.ts';
 import { limits } from '../../../domain/limits.ts';
+import { ACCEPT_LOSS } from '../../../domain/monitoring/alarm-texts.ts';
 import { joinFixes, splitFix } from '../../../text/fix.ts';
 import { coarseDuration, compareNames, countOf, powerText } from '../../../text/format.ts';
 import { minersText } from '../../../text/lists.ts';

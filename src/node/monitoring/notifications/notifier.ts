@@ -17,9 +17,9 @@
  *     after 24 s    it would be the turn of c, but a and c have dropped the change
  */
 
-import type { Severity } from '../../../domain/alarms.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { Severity } from '../../../domain/monitoring/alarms.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { isLossEvent, outlastsCause } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';

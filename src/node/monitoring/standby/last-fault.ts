@@ -14,7 +14,7 @@
  * the disk and runs `sectors forget`. The fault ends at 1045, so standby still sends that deadline first.
  */
 import { z } from 'zod';
-import { sectorsToProve } from '../../../domain/chain.ts';
+import { sectorsToProve } from '../../../domain/chain/chain.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { fitStatement } from '../../base/messaging/bounds.ts';

@@ -1,6 +1,6 @@
 /** Keeps this node's notes about the other program that may send each miner's proofs (other-sender.ts). */
 import { limits } from '../../../domain/limits.ts';
-import { sendsNothing } from '../../../domain/mode.ts';
+import { sendsNothing } from '../../../domain/modes/mode.ts';
 import { minerIds, type RosterMiner } from '../../../domain/roster.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { MinerModes } from '../../proving/modes/miner-modes.ts';

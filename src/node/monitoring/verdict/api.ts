@@ -3,7 +3,7 @@
  * they cannot disagree. decide.ts computes it.
  */
 
-import { type RescueState, rescueAdvice } from '../../../domain/rescue.ts';
+import { type RescueState, rescueAdvice } from '../../../domain/modes/rescue.ts';
 import { outlastsCause } from '../alarms/faults.ts';
 
 export const VERDICT_STATES = ['safe', 'at-risk', 'unknown'] as const;

@@ -19,8 +19,8 @@
  * - Its alarm is raised. The miner is at risk, and both alarms are critical.
  */
 
-import type { Severity } from '../../../domain/alarms.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import type { Severity } from '../../../domain/monitoring/alarms.ts';
 import { dependenciesOf } from '../alarms/causes.ts';
 import { brokenBy, outlastsCause } from '../alarms/faults.ts';
 import { groupHeadline } from '../alarms/group.ts';

@@ -9,7 +9,7 @@
  * its sectors at the challenge, so the step is `start`.
  */
 import { limits } from '../../../domain/limits.ts';
-import type { Component } from '../../../domain/path.ts';
+import type { Component } from '../../../domain/monitoring/path.ts';
 import { hostsOf, membersAtFault } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { Member } from '../observations/members/members.ts';

@@ -8,8 +8,8 @@
  * 1000, and the verdict becomes unknown. If that lasts, `verdict-unknown` is raised at epoch 1040.
  */
 
-import { type Alarm, alarmOf, type Facts } from '../../../domain/alarms.ts';
 import { limits } from '../../../domain/limits.ts';
+import { type Alarm, alarmOf, type Facts } from '../../../domain/monitoring/alarms.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { explain } from '../alarms/causes.ts';
 import type { Delays } from '../alarms/delays.ts';

@@ -7,7 +7,7 @@
  * Example: f01000 is in standby mode, and only chain-1 probes its Curio. When chain-1 goes down, the verdict is
  * unknown: "No member checks Curio while chain-1 is down."
  */
-import { type Component, SOFTWARE } from '../../../domain/path.ts';
+import { type Component, SOFTWARE } from '../../../domain/monitoring/path.ts';
 import { countOf } from '../../../text/format.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { Member } from '../observations/members/members.ts';

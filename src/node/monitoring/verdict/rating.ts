@@ -7,7 +7,7 @@
  * Example: prover-1 works for f01000 and f01001, and only f01000 has a second prover. The spool of prover-1 fills
  * up. That is a warning for f01000, but stops f01001. So it is rated critical, with `endangers: ['f01001']`.
  */
-import type { Severity } from '../../../domain/alarms.ts';
+import type { Severity } from '../../../domain/monitoring/alarms.ts';
 import { minersOf, overlap } from '../alarms/faults.ts';
 import { groupHeadline } from '../alarms/group.ts';
 import type { Incident } from '../alarms/incident.ts';

@@ -13,7 +13,7 @@
  * Example: f01000 is in shadow mode, and Curio dies during a deadline with 3 partitions. The mesh is healthy and has
  * made 2 of the proofs. The verdict gets a `rescue` with `proofs: { ready: 2, due: 3 }`.
  */
-import { type RescueState, rescueAdvice, rescueCommand } from '../../../domain/rescue.ts';
+import { type RescueState, rescueAdvice, rescueCommand } from '../../../domain/modes/rescue.ts';
 import { outlastsCause } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { Verdict } from './api.ts';

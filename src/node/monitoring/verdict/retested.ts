@@ -9,7 +9,7 @@
  */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
-import type { Component } from '../../../domain/path.ts';
+import type { Component } from '../../../domain/monitoring/path.ts';
 import { minersOf, overlap } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { Outcome } from '../observations/rehearsal/evidence.ts';

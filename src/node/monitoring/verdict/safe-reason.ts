@@ -7,7 +7,7 @@
  * gets "The mesh can prove every sector. Curio must request and send the proofs, which only a deadline can test."
  */
 
-import { isSetToSendFirst } from '../../../domain/standby.ts';
+import { isSetToSendFirst } from '../../../domain/modes/standby.ts';
 import { hasConfig, unreadText } from '../../programs/common/setup.ts';
 import { isFaulty } from '../alarms/faults.ts';
 import type { Verdict } from './api.ts';

@@ -7,7 +7,7 @@
  * Example: f01000 is in shadow mode and has no adapter. A full spool on its only prover costs only shadow proofs. A
  * dead storage node costs more, because lotus-miner reads the same disks.
  */
-import type { Component } from '../../../domain/path.ts';
+import type { Component } from '../../../domain/monitoring/path.ts';
 import type { Role } from '../../../domain/roster.ts';
 import { brokenBy, hostsOf } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';

@@ -12,7 +12,7 @@
  * reads them once, so the step is `start`. Its last epoch is 979, and 79 epochs are left.
  */
 import type { ActorId } from '../../../domain/ids.ts';
-import type { Component } from '../../../domain/path.ts';
+import type { Component } from '../../../domain/monitoring/path.ts';
 import { brokenBy, hostsOf, minersOf, outlastsCause } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { MinerSummary } from '../observations/sectors/api.ts';

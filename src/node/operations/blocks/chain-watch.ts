@@ -4,7 +4,7 @@
  * in the epochs that have just been confirmed (gaps.ts).
  */
 import { minerAddress } from '../../../codec/chain/address.ts';
-import type { TipSet } from '../../../domain/chain.ts';
+import type { TipSet } from '../../../domain/chain/chain.ts';
 import { expected } from '../../../domain/errors.ts';
 import { type ActorId, epoch } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

@@ -1,6 +1,6 @@
 /** Each miner's chance of a block, which the chain nodes read and share. */
 import { z } from 'zod';
-import type { TipSet } from '../../../domain/chain.ts';
+import type { TipSet } from '../../../domain/chain/chain.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Chain } from '../../../ports/chain.ts';

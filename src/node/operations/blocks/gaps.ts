@@ -7,7 +7,7 @@
  * count.
  */
 import { z } from 'zod';
-import type { Facts } from '../../../domain/alarms.ts';
+import type { Facts } from '../../../domain/monitoring/alarms.ts';
 import { u53 } from '../../base/messaging/bounds.ts';
 import type { TableKind } from '../../monitoring/observations/history/table.ts';
 import { BlockRow } from './row.ts';

@@ -8,7 +8,7 @@
  * Example: a request arrives in epoch 100, and its challenge is that of epoch 101. The outcome is `included` if tipset
  * 101 has a block of the miner, and otherwise `lost`.
  */
-import type { TipSet } from '../../../domain/chain.ts';
+import type { TipSet } from '../../../domain/chain/chain.ts';
 import { actorId, epoch } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Chain } from '../../../ports/chain.ts';

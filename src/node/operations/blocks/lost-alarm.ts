@@ -2,7 +2,7 @@
  * Turns the recorded WinningPoSt requests (row.ts) into `block-lost` alarms. start.ts uses `lostBlocks` on a chain
  * node, which knows the outcomes, and `failedRequests` for the miners that no chain node follows.
  */
-import type { Facts } from '../../../domain/alarms.ts';
+import type { Facts } from '../../../domain/monitoring/alarms.ts';
 import { adviceFor, causeOf, causeText, isOurFault } from './cause.ts';
 import { type BlockRow, perChallenge } from './row.ts';
 

@@ -4,7 +4,7 @@
  * kinds as skipped.
  */
 import { Bitfield } from '../../../domain/bitfield.ts';
-import { sectorsToProve } from '../../../domain/chain.ts';
+import { sectorsToProve } from '../../../domain/chain/chain.ts';
 import type { Challenge } from '../../../domain/work.ts';
 import type {
 	CheckedSector,

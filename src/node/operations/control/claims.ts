@@ -7,7 +7,7 @@
 import { z } from 'zod';
 import { actorIdOfAddress } from '../../../codec/chain/address.ts';
 import type { ItemFilter } from '../../../core/api.ts';
-import { setBounded } from '../../../domain/bounded-map.ts';
+import { setBounded } from '../../../domain/collections/bounded-map.ts';
 import { type WorkId, workIdOf } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { queryFlag, serve, withQuery } from '../../base/control/routes.ts';

@@ -9,18 +9,18 @@
  */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
-import type { Alarm } from '../../../domain/alarms.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
-import type { TipSet } from '../../../domain/chain.ts';
+import type { TipSet } from '../../../domain/chain/chain.ts';
+import { filText } from '../../../domain/chain/fees.ts';
+import { isPublicNetwork } from '../../../domain/chain/network.ts';
 import { expected } from '../../../domain/errors.ts';
-import { filText } from '../../../domain/fees.ts';
 import { type ActorId, actorId, deadlineIndex } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { isPublicNetwork } from '../../../domain/network.ts';
-import { sectorSizeOf } from '../../../domain/parameters.ts';
-import type { PoStProofType } from '../../../domain/proof.ts';
+import type { Alarm } from '../../../domain/monitoring/alarms.ts';
+import { adviceOf, type Setup } from '../../../domain/monitoring/setup.ts';
+import { sectorSizeOf } from '../../../domain/proofs/parameters.ts';
+import type { PoStProofType } from '../../../domain/proofs/proof.ts';
 import { hasSender } from '../../../domain/roster.ts';
-import { adviceOf, type Setup } from '../../../domain/setup.ts';
 import { LotusChain, SOCKETS } from '../../../io/chain/lotus-chain.ts';
 import type { Http } from '../../../ports/http.ts';
 import { mapAtOnce } from '../../../ports/semaphore.ts';

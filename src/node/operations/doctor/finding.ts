@@ -1,8 +1,9 @@
 /** The input and output of the checks behind `doctor`. */
-import type { Alarm, Severity } from '../../../domain/alarms.ts';
+
 import { isPosterError } from '../../../domain/errors.ts';
+import type { Alarm, Severity } from '../../../domain/monitoring/alarms.ts';
+import { adviceOf, type Setup } from '../../../domain/monitoring/setup.ts';
 import type { Roster } from '../../../domain/roster.ts';
-import { adviceOf, type Setup } from '../../../domain/setup.ts';
 import type { Config } from '../../base/config/config.ts';
 import type { Home } from '../../base/home/home.ts';
 import { severityOf } from '../../monitoring/alarms/describe.ts';

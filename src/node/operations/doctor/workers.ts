@@ -1,8 +1,8 @@
 /** Checks the parameters and the memory of a node whose workers have started. */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { circuitName, sectorSizeOf } from '../../../domain/parameters.ts';
-import type { PoStProofType } from '../../../domain/proof.ts';
+import { circuitName, sectorSizeOf } from '../../../domain/proofs/parameters.ts';
+import type { PoStProofType } from '../../../domain/proofs/proof.ts';
 import type { VerifyingKey } from '../../../ports/verifier.ts';
 import { minersText } from '../../../text/lists.ts';
 import type { Config } from '../../base/config/config.ts';

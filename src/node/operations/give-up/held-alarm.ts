@@ -6,10 +6,10 @@
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { HeldProof } from '../../../core/reader.ts';
-import type { Facts } from '../../../domain/alarms.ts';
 import type { Bitfield } from '../../../domain/bitfield.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { Facts } from '../../../domain/monitoring/alarms.ts';
 import { coarseDuration, countOf, powerText } from '../../../text/format.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { placeText, rangesText } from '../../monitoring/observations/sectors/alarms/text.ts';

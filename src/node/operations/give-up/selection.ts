@@ -6,7 +6,7 @@
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { CoreReader } from '../../../core/reader.ts';
 import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
-import { chunksOf } from '../../../domain/chunks.ts';
+import { chunksOf } from '../../../domain/collections/chunks.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

@@ -8,7 +8,7 @@
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { encodeGiveUp, type GiveUp } from '../../../codec/mesh/give-up.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
-import { chunksOf } from '../../../domain/chunks.ts';
+import { chunksOf } from '../../../domain/collections/chunks.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { type ActorId, epoch } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

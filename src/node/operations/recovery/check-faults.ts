@@ -1,10 +1,10 @@
 /** Checks faulty sectors with random challenges, and passes the good ones to the core to be declared. */
 
 import { Bitfield } from '../../../domain/bitfield.ts';
-import type { PartitionState } from '../../../domain/chain.ts';
+import type { PartitionState } from '../../../domain/chain/chain.ts';
+import type { RecoveryItem } from '../../../domain/chain/recovery.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { RecoveryItem } from '../../../domain/recovery.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { CheckResult, Health } from '../../monitoring/observations/sectors/api.ts';

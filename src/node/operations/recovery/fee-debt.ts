@@ -1,11 +1,11 @@
 /** Raises `fee-debt` on a chain node. A miner with fee debt wins no blocks and cannot recover sectors. */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
-import type { Facts } from '../../../domain/alarms.ts';
-import type { TipSet } from '../../../domain/chain.ts';
+import type { TipSet } from '../../../domain/chain/chain.ts';
+import { filText } from '../../../domain/chain/fees.ts';
 import { isPosterError } from '../../../domain/errors.ts';
-import { filText } from '../../../domain/fees.ts';
 import { type ActorId, attoFil } from '../../../domain/ids.ts';
+import type { Facts } from '../../../domain/monitoring/alarms.ts';
 import type { NodeAlarms } from '../../base/runtime/alarms.ts';
 import type { RecoveryPorts } from './check-faults.ts';
 

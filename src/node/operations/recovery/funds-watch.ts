@@ -5,20 +5,20 @@
  * tells how long the balance lasts, and the most expensive one must fit the fee limit.
  *
  * A plain proof is one that neither skips nor recovers sectors. Any other costs more, and how much depends on the
- * partition's expiry days: the number of different days on which its sectors expire (domain/gas.ts).
+ * partition's expiry days: the number of different days on which its sectors expire (domain/chain/gas.ts).
  */
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ChainView } from '../../../core/api.ts';
-import type { Facts } from '../../../domain/alarms.ts';
-import type { PartitionState, TipSet } from '../../../domain/chain.ts';
+import type { PartitionState, TipSet } from '../../../domain/chain/chain.ts';
+import { type Expense, filText, findShortfall, max, STAYS_FAULTY } from '../../../domain/chain/fees.ts';
+import { type PartitionShape, proofGas, storedRuns } from '../../../domain/chain/gas.ts';
+import type { Gas } from '../../../domain/chain/message.ts';
 import { expected } from '../../../domain/errors.ts';
-import { type Expense, filText, findShortfall, max, STAYS_FAULTY } from '../../../domain/fees.ts';
-import { type PartitionShape, proofGas, storedRuns } from '../../../domain/gas.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Gas } from '../../../domain/message.ts';
-import { sendsNothing } from '../../../domain/mode.ts';
+import { sendsNothing } from '../../../domain/modes/mode.ts';
+import type { Facts } from '../../../domain/monitoring/alarms.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
 import type { NodeAlarms } from '../../base/runtime/alarms.ts';
 import type { DeadlineSectors } from '../../monitoring/observations/sectors/api.ts';

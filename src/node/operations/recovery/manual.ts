@@ -7,12 +7,12 @@
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { recoveryItem } from '../../../codec/mesh/recovery.ts';
 import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
-import { setBounded } from '../../../domain/bounded-map.ts';
-import type { PartitionState } from '../../../domain/chain.ts';
+import type { PartitionState } from '../../../domain/chain/chain.ts';
+import type { RecoveryItem } from '../../../domain/chain/recovery.ts';
+import { setBounded } from '../../../domain/collections/bounded-map.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { type ActorId, actorId, deadlineIndex } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { RecoveryItem } from '../../../domain/recovery.ts';
 import { undeclared } from '../../proving/chain/recovery-batch.ts';
 import { checkFaults, isPastCutoff, modeOf, type RecoveryPorts } from './check-faults.ts';
 import { feeDebtFacts } from './fee-debt.ts';

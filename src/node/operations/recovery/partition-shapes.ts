@@ -3,9 +3,10 @@
  * expire. funds-watch.ts needs it to price a proof before it is due. Reading a shape lists all sectors of the
  * partition, so this file caches it.
  */
-import { setBounded } from '../../../domain/bounded-map.ts';
-import type { PartitionState, TipSet } from '../../../domain/chain.ts';
-import { type PartitionShape, shapeOf } from '../../../domain/gas.ts';
+
+import type { PartitionState, TipSet } from '../../../domain/chain/chain.ts';
+import { type PartitionShape, shapeOf } from '../../../domain/chain/gas.ts';
+import { setBounded } from '../../../domain/collections/bounded-map.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Chain } from '../../../ports/chain.ts';

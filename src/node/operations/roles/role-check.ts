@@ -8,15 +8,15 @@
 
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/chain/address.ts';
-import type { Diagnosis } from '../../../domain/alarms.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { expected } from '../../../domain/errors.ts';
 import { type ActorId, actorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { sectorSizeOf } from '../../../domain/parameters.ts';
-import { isWindowProofType, type PoStProofType } from '../../../domain/proof.ts';
+import type { Diagnosis } from '../../../domain/monitoring/alarms.ts';
+import { adviceOf } from '../../../domain/monitoring/setup.ts';
+import { sectorSizeOf } from '../../../domain/proofs/parameters.ts';
+import { isWindowProofType, type PoStProofType } from '../../../domain/proofs/proof.ts';
 import { hasSender, ROLES } from '../../../domain/roster.ts';
-import { adviceOf } from '../../../domain/setup.ts';
 import { stepOf } from '../../../io/chain/rpc/errors.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Clock } from '../../../ports/clock.ts';

@@ -1,7 +1,7 @@
 /** How a node runs the adapter through which a program requests its proofs. */
 
 import type { CallerTimes } from '../../../domain/limits/requests.ts';
-import type { PoStProofType } from '../../../domain/proof.ts';
+import type { PoStProofType } from '../../../domain/proofs/proof.ts';
 import type { AdapterList } from '../../../miner-protocols/adapter-list.ts';
 import type { AdapterPorts } from '../../../miner-protocols/ports.ts';
 import type { CheckVanilla } from '../../../miner-protocols/storage/remote-reader.ts';

@@ -9,8 +9,8 @@
 
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import type { SectorSizeName } from '../../../domain/parameters.ts';
 import type { ProgramKind } from '../../../domain/program-kinds.ts';
+import type { SectorSizeName } from '../../../domain/proofs/parameters.ts';
 import { parseFil } from '../../../input/values.ts';
 import type { RpcTarget } from '../../../miner-protocols/rpc-client.ts';
 import type { Table } from '../../base/config/load/normalize.ts';

@@ -7,7 +7,7 @@
  * Example: a proof costs 0.003 FIL. A sender with 0.001 FIL gets a critical fault from `lowBalance`. A sender with 2
  * FIL fails only Lotus's default of reserving 5, so without its config `warnIfSettingsUnknown` makes that a warning.
  */
-import { filText, findShortfall, marketPrice, max, min, type Prices } from '../../../domain/fees.ts';
+import { filText, findShortfall, marketPrice, max, min, type Prices } from '../../../domain/chain/fees.ts';
 import { limits } from '../../../domain/limits.ts';
 import { parseFil } from '../../../input/values.ts';
 import type { Account, Payment, PaymentFault, Program } from './program.ts';

@@ -8,7 +8,7 @@
  * Example: two control addresses have 2 and 50 FIL. With `goodFunds` of 1 FIL, this picks the first. With 5 FIL, it
  * picks the second.
  */
-import { marketPrice, type Prices } from '../../../domain/fees.ts';
+import { marketPrice, type Prices } from '../../../domain/chain/fees.ts';
 import { parseFil } from '../../../input/values.ts';
 import { PROOF_GAS, richest } from './payment.ts';
 import type { Account, Payment } from './program.ts';

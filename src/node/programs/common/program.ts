@@ -6,10 +6,10 @@
  * path, known by the id in its sectorstore.json.
  */
 
-import type { Diagnosis } from '../../../domain/alarms.ts';
-import type { Prices } from '../../../domain/fees.ts';
+import type { Prices } from '../../../domain/chain/fees.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import type { PathList, SoftwareTexts } from '../../../domain/setup.ts';
+import type { Diagnosis } from '../../../domain/monitoring/alarms.ts';
+import type { PathList, SoftwareTexts } from '../../../domain/monitoring/setup.ts';
 import type { Challenge } from '../../../domain/work.ts';
 import type { Trait } from '../../../io/native/storage/storage-probes.ts';
 import type { SharedValues } from '../../base/messaging/shared-values.ts';

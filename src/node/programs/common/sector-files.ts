@@ -1,6 +1,6 @@
 /** Finds the miners and sector sizes in storage paths. */
 
-import { SECTOR_SIZES } from '../../../domain/parameters.ts';
+import { SECTOR_SIZES } from '../../../domain/proofs/parameters.ts';
 import { parseMiner, parseSize } from '../../../input/values.ts';
 import { probeStorage } from '../../../io/native/storage/probe-storage.ts';
 import type { Findings, Source } from './findings.ts';

@@ -15,7 +15,7 @@
 import { basename } from 'node:path';
 import { z } from 'zod';
 import { Bitfield } from '../../../domain/bitfield.ts';
-import type { PartitionState } from '../../../domain/chain.ts';
+import type { PartitionState } from '../../../domain/chain/chain.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { ProgramKind } from '../../../domain/program-kinds.ts';

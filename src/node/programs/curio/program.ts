@@ -10,8 +10,8 @@
  * address, because that covers its estimate. It then needs all 5 FIL there, so `paymentFault` advises funding it.
  */
 
-import { CHAIN_TIMING } from '../../../domain/chain-timing.ts';
-import { filText } from '../../../domain/fees.ts';
+import { CHAIN_TIMING } from '../../../domain/chain/chain-timing.ts';
+import { filText } from '../../../domain/chain/fees.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Challenge } from '../../../domain/work.ts';
 import { parseFil } from '../../../input/values.ts';

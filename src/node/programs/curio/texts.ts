@@ -1,5 +1,5 @@
 /** The commands of Curio that our fixes print. */
-import type { SoftwareTexts } from '../../../domain/setup.ts';
+import type { SoftwareTexts } from '../../../domain/monitoring/setup.ts';
 
 export const texts: SoftwareTexts = {
 	name: 'Curio',

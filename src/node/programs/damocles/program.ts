@@ -9,7 +9,7 @@
  * above the messager's default of 0.07, which gives a warning. At 6 nanoFIL the cap itself is too low, which is
  * critical.
  */
-import { filText, marketPrice, min, pricesText, priceText, roundUp } from '../../../domain/fees.ts';
+import { filText, marketPrice, min, pricesText, priceText, roundUp } from '../../../domain/chain/fees.ts';
 import { limits } from '../../../domain/limits.ts';
 import { parseFil } from '../../../input/values.ts';
 import { splitBatchesAdvice } from '../common/batches.ts';

@@ -9,7 +9,7 @@
  */
 
 import { join } from 'node:path';
-import { filText, min } from '../../../domain/fees.ts';
+import { filText, min } from '../../../domain/chain/fees.ts';
 import { parseFil } from '../../../input/values.ts';
 import { splitBatchesAdvice } from '../common/batches.ts';
 import { funding, lowBalance, lowLimit, proofCost, warnIfSettingsUnknown } from '../common/payment.ts';

@@ -10,7 +10,7 @@
  */
 
 import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
-import { sectorsToProve } from '../../../domain/chain.ts';
+import { sectorsToProve } from '../../../domain/chain/chain.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { RpcClient } from '../../../miner-protocols/rpc-client.ts';

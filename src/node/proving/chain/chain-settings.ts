@@ -7,7 +7,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { TipSet } from '../../../domain/chain.ts';
+import type { TipSet } from '../../../domain/chain/chain.ts';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { EndpointOptions } from '../../../io/chain/calls/rpc-endpoint.ts';

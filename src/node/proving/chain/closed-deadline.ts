@@ -1,6 +1,6 @@
 /** Reads from past chain state what became of a closed deadline's partitions. */
 import { Bitfield } from '../../../domain/bitfield.ts';
-import { sectorsToProve, type TipSet } from '../../../domain/chain.ts';
+import { sectorsToProve, type TipSet } from '../../../domain/chain/chain.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { epoch } from '../../../domain/ids.ts';
 import type { WorkItem } from '../../../domain/work.ts';

@@ -1,6 +1,6 @@
 /** Builds the jobs of a dry run. It uses a past challenge, so any deadline can be proven at any time. */
 import { Bitfield } from '../../../domain/bitfield.ts';
-import { type DeadlineInfo, sectorsToProve, type TipSetKey } from '../../../domain/chain.ts';
+import { type DeadlineInfo, sectorsToProve, type TipSetKey } from '../../../domain/chain/chain.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { type ActorId, type DeadlineIndex, type Epoch, epoch, type PartitionIndex } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

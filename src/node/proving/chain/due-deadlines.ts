@@ -1,5 +1,5 @@
 /** Finds a miner's active deadlines: those between their challenge epoch and their close. */
-import type { DeadlineInfo } from '../../../domain/chain.ts';
+import type { DeadlineInfo } from '../../../domain/chain/chain.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { deadlineIndex, epoch } from '../../../domain/ids.ts';
 import type { Challenge } from '../../../domain/work.ts';

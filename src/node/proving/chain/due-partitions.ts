@@ -15,10 +15,10 @@ import {
 	sectorsToProve,
 	type TipSet,
 	type TipSetKey,
-} from '../../../domain/chain.ts';
-import { chunksOf } from '../../../domain/chunks.ts';
+} from '../../../domain/chain/chain.ts';
+import { type PartitionShape, shapeOf, storedRuns } from '../../../domain/chain/gas.ts';
+import { chunksOf } from '../../../domain/collections/chunks.ts';
 import { expected } from '../../../domain/errors.ts';
-import { type PartitionShape, shapeOf, storedRuns } from '../../../domain/gas.ts';
 import {
 	type ActorId,
 	type DeadlineIndex,

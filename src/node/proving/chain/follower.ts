@@ -11,8 +11,8 @@
 import { raceSignal } from 'race-signal';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { Event } from '../../../core/api.ts';
-import { setBounded } from '../../../domain/bounded-map.ts';
-import type { TipSet } from '../../../domain/chain.ts';
+import type { TipSet } from '../../../domain/chain/chain.ts';
+import { setBounded } from '../../../domain/collections/bounded-map.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId, MonoMs } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

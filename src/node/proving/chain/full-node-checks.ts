@@ -1,8 +1,8 @@
 /** Reports a weak token, a full node that could not take over, and one on a fork, before the next proof needs them. */
 
-import { type Alarm, DEGRADED } from '../../../domain/alarms.ts';
 import { expected } from '../../../domain/errors.ts';
-import { tokenAdvice } from '../../../domain/setup.ts';
+import { type Alarm, DEGRADED } from '../../../domain/monitoring/alarms.ts';
+import { tokenAdvice } from '../../../domain/monitoring/setup.ts';
 import type { LotusChain } from '../../../io/chain/lotus-chain.ts';
 import { stepOf } from '../../../io/chain/rpc/errors.ts';
 import { shellCommand } from '../../../text/shell.ts';

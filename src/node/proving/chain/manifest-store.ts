@@ -3,7 +3,7 @@
  * so it is persisted before it is announced.
  */
 import { decodeManifest, encodeManifest, type Manifest, manifestRoot } from '../../../codec/mesh/manifest.ts';
-import { setBounded } from '../../../domain/bounded-map.ts';
+import { setBounded } from '../../../domain/collections/bounded-map.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { Hex32 } from '../../../domain/ids.ts';
 import type { Store } from '../../../ports/store.ts';

@@ -1,7 +1,7 @@
 /** Finds the premium that a message needs to enter a block. */
-import { max, min } from '../../../domain/fees.ts';
+import { max, min } from '../../../domain/chain/fees.ts';
+import type { Gas } from '../../../domain/chain/message.ts';
 import { type AttoFil, attoFil } from '../../../domain/ids.ts';
-import type { Gas } from '../../../domain/message.ts';
 
 /**
  * An estimate up to this shows no competition. If recent tipsets paid less than 100,000 attoFIL, Lotus answers 200,000

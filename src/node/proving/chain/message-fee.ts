@@ -1,5 +1,5 @@
+import type { Message } from '../../../domain/chain/message.ts';
 import { type AttoFil, attoFil } from '../../../domain/ids.ts';
-import type { Message } from '../../../domain/message.ts';
 
 /** What an included message cost: base fee, overestimation burn and tip (Lotus `ComputeGasOutputs`). */
 export function messageFee({ gasLimit, gasFeeCap, gasPremium }: Message, gasUsed: number, baseFee: bigint): AttoFil {

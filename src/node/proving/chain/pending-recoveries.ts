@@ -1,12 +1,12 @@
 /** Finds sectors that other software, such as lotus-miner, has declared in a message that the state does not show yet. */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
-import { setBounded } from '../../../domain/bounded-map.ts';
-import type { TipSet } from '../../../domain/chain.ts';
+import type { TipSet } from '../../../domain/chain/chain.ts';
+import type { RecoveryItem } from '../../../domain/chain/recovery.ts';
+import { setBounded } from '../../../domain/collections/bounded-map.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { RecoveryItem } from '../../../domain/recovery.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import { poolOf } from './view-reader.ts';
 

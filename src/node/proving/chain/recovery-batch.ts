@@ -5,11 +5,11 @@
  */
 import { encodeBitfield } from '../../../codec/chain/rle-plus.ts';
 import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
-import type { PartitionState, SectorOnChain } from '../../../domain/chain.ts';
+import type { PartitionState, SectorOnChain } from '../../../domain/chain/chain.ts';
+import { proofGas, shapeOf, storedRuns } from '../../../domain/chain/gas.ts';
+import type { SectorDeclaration } from '../../../domain/chain/message.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
-import { proofGas, shapeOf, storedRuns } from '../../../domain/gas.ts';
 import { type DeadlineIndex, partitionIndex } from '../../../domain/ids.ts';
-import type { SectorDeclaration } from '../../../domain/message.ts';
 import { actorRefusal, isOutOfGas } from '../../../io/chain/rpc/actor-refusal.ts';
 
 /** Parameters of a recovery message. With its other fields it fits `limits.submissionBytes`. */

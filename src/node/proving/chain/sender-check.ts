@@ -8,10 +8,10 @@
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { SenderFault } from '../../../core/api.ts';
-import { setBounded } from '../../../domain/bounded-map.ts';
-import type { ActorState, TipSetKey } from '../../../domain/chain.ts';
+import type { ActorState, TipSetKey } from '../../../domain/chain/chain.ts';
+import { findShortfall } from '../../../domain/chain/fees.ts';
+import { setBounded } from '../../../domain/collections/bounded-map.ts';
 import { assert, expected, isPosterError } from '../../../domain/errors.ts';
-import { findShortfall } from '../../../domain/fees.ts';
 import { type ActorId, type AttoFil, attoFil, type Epoch } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { hasSender } from '../../../domain/roster.ts';

@@ -1,5 +1,5 @@
 /** MpoolPending returns the messages of the whole network, many megabytes on mainnet, so all miners share one reading. */
-import type { TipSet } from '../../../domain/chain.ts';
+import type { TipSet } from '../../../domain/chain/chain.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import { type Queue, readQueue } from './view-reader.ts';
 

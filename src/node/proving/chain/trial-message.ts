@@ -1,8 +1,8 @@
 /** Takes a message through estimation and signing, as a proof would go, and never sends it. */
 import { addressText, parseAddress } from '../../../codec/chain/address.ts';
-import type { TipSetKey } from '../../../domain/chain.ts';
+import type { TipSetKey } from '../../../domain/chain/chain.ts';
+import type { Gas, Message } from '../../../domain/chain/message.ts';
 import { type ActorId, type AttoFil, attoFil } from '../../../domain/ids.ts';
-import type { Gas, Message } from '../../../domain/message.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Wallet } from '../../../ports/wallet.ts';
 

@@ -8,11 +8,11 @@ import { encodeSignedMessage, signedMessageCid } from '../../../codec/chain/mess
 import { decodeMinerCall } from '../../../codec/chain/miner-params.ts';
 import type { ChainView, ChallengeView, PoolMessage } from '../../../core/api.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
-import type { DeadlineState, TipSet } from '../../../domain/chain.ts';
+import type { DeadlineState, TipSet } from '../../../domain/chain/chain.ts';
+import type { MinerCall, SignedMessage } from '../../../domain/chain/message.ts';
 import { expected, isPosterError, type PosterError } from '../../../domain/errors.ts';
 import type { ActorId, AttoFil } from '../../../domain/ids.ts';
-import type { MinerCall, SignedMessage } from '../../../domain/message.ts';
-import { type PoStProofType, requireKnownProofType } from '../../../domain/proof.ts';
+import { type PoStProofType, requireKnownProofType } from '../../../domain/proofs/proof.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import { type DeadlineWindow, dueDeadlines } from './due-deadlines.ts';
 import type { DuePartitions } from './due-partitions.ts';

@@ -11,9 +11,9 @@
  */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
+import type { Gas, MinerCall, SignedMessage } from '../../../domain/chain/message.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { type ActorId, type AttoFil, attoFil } from '../../../domain/ids.ts';
-import type { Gas, MinerCall, SignedMessage } from '../../../domain/message.ts';
 import { hasSender, minerIds, type Roster } from '../../../domain/roster.ts';
 import { KeyFileWallet } from '../../../io/chain/wallets/key-file-wallet.ts';
 import { RemoteWallet } from '../../../io/chain/wallets/remote-wallet.ts';

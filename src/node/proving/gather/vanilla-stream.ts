@@ -11,7 +11,7 @@ import {
 import { PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { proofShape } from '../../../domain/proof.ts';
+import { proofShape } from '../../../domain/proofs/proof.ts';
 import type { Streams } from '../../../ports/streams.ts';
 import { framesOf } from '../../base/runtime/frames-of.ts';
 

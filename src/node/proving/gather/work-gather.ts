@@ -14,7 +14,7 @@ import type { EventOf, GatherShare } from '../../../core/api.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { NodeId, SectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { proofShape } from '../../../domain/proof.ts';
+import { proofShape } from '../../../domain/proofs/proof.ts';
 import type { WorkItem } from '../../../domain/work.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Semaphore } from '../../../ports/semaphore.ts';

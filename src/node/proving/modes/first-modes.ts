@@ -4,7 +4,7 @@
  */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import type { MinerMode } from '../../../domain/mode.ts';
+import type { MinerMode } from '../../../domain/modes/mode.ts';
 import type { Identity } from '../../../ports/identity.ts';
 import type { HomePaths } from '../../base/home/home.ts';
 import { readSettings, writeSettings } from '../../base/messaging/settings-file.ts';

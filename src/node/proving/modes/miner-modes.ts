@@ -10,7 +10,7 @@ import { z } from 'zod';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { SoftwareView } from '../../../core/api.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { type MinerMode, type OldWindowPost, softwareMaySend } from '../../../domain/mode.ts';
+import { type MinerMode, type OldWindowPost, softwareMaySend } from '../../../domain/modes/mode.ts';
 import type { Tool } from '../../../domain/program-kinds.ts';
 import { hasSender, type Role, type Roster, type RosterMiner } from '../../../domain/roster.ts';
 import { grantedPeers } from '../../base/config/resolve/roles.ts';

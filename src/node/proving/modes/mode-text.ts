@@ -4,8 +4,8 @@
  * Example: an active miner whose sender has lost its key gets "active, but the mesh cannot send now", and then the cause.
  */
 import { limits } from '../../../domain/limits.ts';
-import { sendsNothing } from '../../../domain/mode.ts';
-import { isSetToSendFirst, standbyEpochsOf } from '../../../domain/standby.ts';
+import { sendsNothing } from '../../../domain/modes/mode.ts';
+import { isSetToSendFirst, standbyEpochsOf } from '../../../domain/modes/standby.ts';
 import type { ModeRow } from './miner-modes.ts';
 
 export interface ModeText {

@@ -11,7 +11,7 @@ import { U53_MAX } from '../../../codec/mesh/wire.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { PUBLISHED_PARAMETERS } from '../../../domain/parameters.ts';
+import { PUBLISHED_PARAMETERS } from '../../../domain/proofs/parameters.ts';
 import { mounts } from '../../../mounts/index.ts';
 import type { BulkWriter, Streams } from '../../../ports/streams.ts';
 import { unlessMissing } from '../../base/home/files.ts';

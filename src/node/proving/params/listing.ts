@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { limits } from '../../../domain/limits.ts';
-import { type ParameterFile, PUBLISHED_PARAMETERS } from '../../../domain/parameters.ts';
+import { type ParameterFile, PUBLISHED_PARAMETERS } from '../../../domain/proofs/parameters.ts';
 import { mounts } from '../../../mounts/index.ts';
 import type { Config } from '../../base/config/config.ts';
 import { text } from '../../base/messaging/bounds.ts';

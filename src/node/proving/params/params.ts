@@ -7,7 +7,7 @@ import { stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { ParameterFile } from '../../../domain/parameters.ts';
+import type { ParameterFile } from '../../../domain/proofs/parameters.ts';
 import { type FetchStep, fetchParameterFile } from '../../../io/params/fetch.ts';
 import { inspectParameterFile, ioError } from '../../../io/params/inspect.ts';
 import { partPath } from '../../../io/params/part-file.ts';

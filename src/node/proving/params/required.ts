@@ -8,8 +8,8 @@ import {
 	parameterFiles,
 	SECTOR_SIZES,
 	type SectorSizeName,
-} from '../../../domain/parameters.ts';
-import type { PoStProofType } from '../../../domain/proof.ts';
+} from '../../../domain/proofs/parameters.ts';
+import type { PoStProofType } from '../../../domain/proofs/proof.ts';
 import { type Config, provesBlocks } from '../../base/config/config.ts';
 
 /** Command-line choices, which override the config. */

@@ -4,8 +4,8 @@
  */
 import { rm } from 'node:fs/promises';
 import { expected, PosterError } from '../../../domain/errors.ts';
-import { circuitName } from '../../../domain/parameters.ts';
-import { proofShape } from '../../../domain/proof.ts';
+import { circuitName } from '../../../domain/proofs/parameters.ts';
+import { proofShape } from '../../../domain/proofs/proof.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { GpuKernels, ProofJob, ProverSlot } from '../../../ports/prover.ts';
 import type { Config } from '../../base/config/config.ts';

@@ -9,9 +9,9 @@
  * gets its first trial after a minute. If all engines crash twice, none is blamed, and sppark is first again.
  */
 import { z } from 'zod';
-import { gpuBytesNeeded } from '../../../domain/circuit-size.ts';
 import { assert } from '../../../domain/errors.ts';
-import type { PoStProofType } from '../../../domain/proof.ts';
+import { gpuBytesNeeded } from '../../../domain/proofs/circuit-size.ts';
+import type { PoStProofType } from '../../../domain/proofs/proof.ts';
 import {
 	type BuiltInWorker,
 	type GpuInfo,

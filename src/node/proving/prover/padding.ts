@@ -3,7 +3,7 @@
  * copies, and then finishes sooner. Estimates and hang timeouts must hold for a full partition, so these rules keep
  * such proofs out of the timings. They can still show that a slow period has ended (`ProofTimes.noteSpeed`).
  */
-import { proofShape } from '../../../domain/proof.ts';
+import { proofShape } from '../../../domain/proofs/proof.ts';
 import type { PostStatement } from '../../../ports/verifier.ts';
 import type { ProofDone, ProofTimes } from './proof-times.ts';
 

@@ -2,8 +2,8 @@
 import type { SlotFilter } from '../../../core/api.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { circuitName } from '../../../domain/parameters.ts';
-import type { PoStProofType } from '../../../domain/proof.ts';
+import { circuitName } from '../../../domain/proofs/parameters.ts';
+import type { PoStProofType } from '../../../domain/proofs/proof.ts';
 import type { Config } from '../../base/config/config.ts';
 import { slotName } from '../workers/builtin-provers.ts';
 import { externalSlotNames } from '../workers/external-provers.ts';

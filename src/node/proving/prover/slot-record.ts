@@ -1,9 +1,10 @@
 /**
  * The state of a slot's supervisor (supervisor.ts), which alone changes it, and the texts of its `slot-fails` alarm.
  */
-import type { Facts } from '../../../domain/alarms.ts';
+
 import { isPosterError, type PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { Facts } from '../../../domain/monitoring/alarms.ts';
 import { coarseDuration } from '../../../text/format.ts';
 import { HUNG, INVALID, type SlotHealth } from './slot-health.ts';
 

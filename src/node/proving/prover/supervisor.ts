@@ -14,7 +14,7 @@
 import type { EffectOf } from '../../../core/api.ts';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { PoStProofType } from '../../../domain/proof.ts';
+import type { PoStProofType } from '../../../domain/proofs/proof.ts';
 import type { ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../../ports/prover.ts';
 import type { Verification, Verifier } from '../../../ports/verifier.ts';
 import { duration } from '../../../text/format.ts';

@@ -9,7 +9,7 @@ import { z } from 'zod';
 import { parseJson } from '../../../codec/json-read.ts';
 import type { SlotOut } from '../../../core/api.ts';
 import { assert } from '../../../domain/errors.ts';
-import type { PoStProofType } from '../../../domain/proof.ts';
+import type { PoStProofType } from '../../../domain/proofs/proof.ts';
 import type { ProverSlot } from '../../../ports/prover.ts';
 import type { Store } from '../../../ports/store.ts';
 import type { Config } from '../../base/config/config.ts';

@@ -1,5 +1,5 @@
 /** The time limits of a slot. A name that ends in `Times` is a multiple of the usual duration, which is the slot's p95. */
-import { epochsToClose } from '../../../domain/chain-timing.ts';
+import { epochsToClose } from '../../../domain/chain/chain-timing.ts';
 import { limits } from '../../../domain/limits.ts';
 
 export const TIMEOUTS = {

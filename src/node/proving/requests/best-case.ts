@@ -12,7 +12,7 @@
  * wait count with 20 minutes each.
  */
 import { type CoreReader, fitProofs, type NeededProof } from '../../../core/reader.ts';
-import { setBounded } from '../../../domain/bounded-map.ts';
+import { setBounded } from '../../../domain/collections/bounded-map.ts';
 import type { NodeId, WorkId } from '../../../domain/ids.ts';
 import type { WorkItem } from '../../../domain/work.ts';
 import { type Curve, type PaceTimes, ProofPace } from './proof-pace.ts';

@@ -13,7 +13,7 @@
 
 import type { SectorChallenge } from '../../../codec/mesh/vanilla.ts';
 import type { CoreReader } from '../../../core/reader.ts';
-import { epochsToClose } from '../../../domain/chain-timing.ts';
+import { epochsToClose } from '../../../domain/chain/chain-timing.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { ActorId, Hex32, WorkId } from '../../../domain/ids.ts';
 import type { Offer } from '../../../ports/proof-service.ts';

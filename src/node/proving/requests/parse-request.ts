@@ -4,7 +4,7 @@ import type { Manifest, ManifestSector } from '../../../codec/mesh/manifest.ts';
 import type { SectorChallenge } from '../../../codec/mesh/vanilla.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { type ActorId, hex32, type SectorNumber, sectorNumber } from '../../../domain/ids.ts';
-import { proofShape } from '../../../domain/proof.ts';
+import { proofShape } from '../../../domain/proofs/proof.ts';
 import type { ProofRequest } from '../../../ports/proof-service.ts';
 
 export interface ParsedRequest extends SectorChallenge {

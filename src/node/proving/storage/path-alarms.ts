@@ -8,8 +8,8 @@
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { PAGE_SECTORS } from '../../../codec/mesh/holdings-page.ts';
-import type { Diagnosis, Facts } from '../../../domain/alarms.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import type { Diagnosis, Facts } from '../../../domain/monitoring/alarms.ts';
 import type { Holdings, StorageProblem } from '../../../ports/vanilla.ts';
 import { LAST_RESORT } from '../../../text/fix.ts';
 import { shellCommand } from '../../../text/shell.ts';

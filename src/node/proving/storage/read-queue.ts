@@ -9,11 +9,11 @@
 
 import type { CommittedSector } from '../../../codec/mesh/manifest.ts';
 import type { SectorChallenge } from '../../../codec/mesh/vanilla.ts';
-import { setBounded } from '../../../domain/bounded-map.ts';
+import { setBounded } from '../../../domain/collections/bounded-map.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId, SectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { isWindowProofType } from '../../../domain/proof.ts';
+import { isWindowProofType } from '../../../domain/proofs/proof.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { ReadFailure, VanillaResult, VanillaSource } from '../../../ports/vanilla.ts';

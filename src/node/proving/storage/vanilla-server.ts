@@ -13,7 +13,7 @@ import { decodeVanillaRequest, VANILLA_PROTOCOL, type VanillaRecord } from '../.
 import type { EventOf } from '../../../core/api.ts';
 import type { SectorNumber, WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { proofShape } from '../../../domain/proof.ts';
+import { proofShape } from '../../../domain/proofs/proof.ts';
 import type { WorkItem } from '../../../domain/work.ts';
 import type { BulkWriter, Streams } from '../../../ports/streams.ts';
 import type { ReadFailure, VanillaSource } from '../../../ports/vanilla.ts';

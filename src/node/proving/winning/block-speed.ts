@@ -1,6 +1,6 @@
 /** Judges by the latest measurement whether this node's WinningPoSt is fast enough for a block. */
-import { circuitName } from '../../../domain/parameters.ts';
-import type { PoStProofType } from '../../../domain/proof.ts';
+import { circuitName } from '../../../domain/proofs/parameters.ts';
+import type { PoStProofType } from '../../../domain/proofs/proof.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { ProofDone } from '../prover/proof-times.ts';
 

@@ -4,7 +4,7 @@
  * sample of that type, and the outcome appears in `latest`.
  */
 import { isPosterError, type PosterError } from '../../../domain/errors.ts';
-import type { PoStProofType } from '../../../domain/proof.ts';
+import type { PoStProofType } from '../../../domain/proofs/proof.ts';
 import type { ProofJob, ProofOutput, ProofPhase } from '../../../ports/prover.ts';
 import type { SlotSupervisor } from '../prover/supervisor.ts';
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { MemberView } from '../../../core/reader.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
-import type { PoStProofType } from '../../../domain/proof.ts';
+import type { PoStProofType } from '../../../domain/proofs/proof.ts';
 import { servedMinerIds } from '../../base/config/served-miners.ts';
 import { makeFolder } from '../../base/home/files.ts';
 import type { Needs } from '../../base/node-base.ts';

@@ -7,8 +7,8 @@ import type { CoreReader } from '../../../core/reader.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { type ActorId, hex32, type SectorNumber, sectorNumber } from '../../../domain/ids.ts';
-import { sectorSizeOf } from '../../../domain/parameters.ts';
-import type { PoStProofType } from '../../../domain/proof.ts';
+import { sectorSizeOf } from '../../../domain/proofs/parameters.ts';
+import type { PoStProofType } from '../../../domain/proofs/proof.ts';
 import type { ProofJob } from '../../../ports/prover.ts';
 import type { Random } from '../../../ports/random.ts';
 

@@ -15,7 +15,7 @@ import type { WinningChallenge } from '../../../codec/mesh/winning-wire.ts';
 import type { Event } from '../../../core/api.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { PoStProofType } from '../../../domain/proof.ts';
+import type { PoStProofType } from '../../../domain/proofs/proof.ts';
 import type { ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../../ports/prover.ts';
 import { Semaphore } from '../../../ports/semaphore.ts';
 import type { VanillaChecker } from '../../../ports/vanilla.ts';

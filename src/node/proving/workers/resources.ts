@@ -12,11 +12,11 @@
 import { readFile } from 'node:fs/promises';
 import { freemem, totalmem } from 'node:os';
 import type { SlotFilter } from '../../../core/api.ts';
-import { constraints, GPU_DRIVER_BYTES, gpuBytesNeeded } from '../../../domain/circuit-size.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
-import { circuitName } from '../../../domain/parameters.ts';
-import type { PoStProofType } from '../../../domain/proof.ts';
+import { constraints, GPU_DRIVER_BYTES, gpuBytesNeeded } from '../../../domain/proofs/circuit-size.ts';
+import { circuitName } from '../../../domain/proofs/parameters.ts';
+import type { PoStProofType } from '../../../domain/proofs/proof.ts';
 import { tooSmall } from '../../../io/native/gpu/gpu-texts.ts';
 import { type GpuNeed, hasRoomForStock, type MemoryMode, type ProverSlot } from '../../../ports/prover.ts';
 import { bytesText } from '../../../text/format.ts';

@@ -6,7 +6,7 @@
  * `prover.external`.
  */
 import { join } from 'node:path';
-import type { PoStProofType } from '../../../domain/proof.ts';
+import type { PoStProofType } from '../../../domain/proofs/proof.ts';
 import { workerEnvironment } from '../../../io/native/environment.ts';
 import type { Card } from '../../../io/native/gpu/cards.ts';
 import { NativeChecker } from '../../../io/native/proving/checker.ts';

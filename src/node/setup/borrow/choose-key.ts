@@ -6,12 +6,12 @@
  */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { minerMethod } from '../../../codec/chain/miner-params.ts';
-import type { TipSet } from '../../../domain/chain.ts';
+import type { TipSet } from '../../../domain/chain/chain.ts';
+import { filText } from '../../../domain/chain/fees.ts';
+import type { Message } from '../../../domain/chain/message.ts';
 import { isPosterError } from '../../../domain/errors.ts';
-import { filText } from '../../../domain/fees.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Message } from '../../../domain/message.ts';
 import type { Chain } from '../../../ports/chain.ts';
 
 /** A key that cannot pay for this many plain proofs is the last choice. */

@@ -10,7 +10,7 @@ import { z } from 'zod';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { tokenFileAdvice } from '../../../domain/rescue.ts';
+import { tokenFileAdvice } from '../../../domain/modes/rescue.ts';
 import type { EndpointOptions } from '../../../io/chain/calls/rpc-endpoint.ts';
 import { LotusChain } from '../../../io/chain/lotus-chain.ts';
 import { isUnreachable } from '../../../io/chain/rpc/errors.ts';

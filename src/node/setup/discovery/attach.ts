@@ -2,8 +2,8 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { parameterFiles, WINNING_TYPES } from '../../../domain/parameters.ts';
 import type { ProgramKind } from '../../../domain/program-kinds.ts';
+import { parameterFiles, WINNING_TYPES } from '../../../domain/proofs/parameters.ts';
 import { shellCommand } from '../../../text/shell.ts';
 import type { Attachment } from '../../programs/common/discovery.ts';
 import { PROGRAMS } from '../../programs/index.ts';

@@ -6,8 +6,8 @@
  * sealers. If no GPU slot is left, or the worker is missing, the CPU proves instead.
  */
 
-import { gpuBytesNeeded } from '../../../domain/circuit-size.ts';
-import { WINDOW_TYPES } from '../../../domain/parameters.ts';
+import { gpuBytesNeeded } from '../../../domain/proofs/circuit-size.ts';
+import { WINDOW_TYPES } from '../../../domain/proofs/parameters.ts';
 import { binaryVariable, type GpuBackend, gpuWorkerState, releaseAdvice } from '../../../io/native/build/build.ts';
 import { cudaObstacle } from '../../../io/native/gpu/card-support.ts';
 import type { Card } from '../../../io/native/gpu/cards.ts';

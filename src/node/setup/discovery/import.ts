@@ -6,10 +6,10 @@
  * the operator gets a note.
  */
 
+import { canonicalNetwork } from '../../../domain/chain/network.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { canonicalNetwork } from '../../../domain/network.ts';
 import type { Roster } from '../../../domain/roster.ts';
 import { parseApiInfo } from '../../../io/chain/rpc/endpoint-url.ts';
 import type { Config } from '../../base/config/config.ts';

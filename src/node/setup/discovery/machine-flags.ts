@@ -1,7 +1,7 @@
 /** The flags of `init` and `start` that stand for config options. */
 import { join, resolve } from 'node:path';
 import { PosterError } from '../../../domain/errors.ts';
-import type { SectorSizeName } from '../../../domain/parameters.ts';
+import type { SectorSizeName } from '../../../domain/proofs/parameters.ts';
 import { hasSender, type RosterMiner } from '../../../domain/roster.ts';
 import { readKeyFiles } from '../../../io/chain/wallets/key-file-wallet.ts';
 import { compact, type Table } from '../../base/config/load/normalize.ts';

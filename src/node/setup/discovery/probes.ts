@@ -3,10 +3,10 @@
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { minerInfoFromJson } from '../../../codec/chain/lotus-json-state.ts';
 import { readString } from '../../../codec/json-read.ts';
+import { canonicalNetwork } from '../../../domain/chain/network.ts';
 import { assert, expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { canonicalNetwork } from '../../../domain/network.ts';
-import type { SectorSizeName } from '../../../domain/parameters.ts';
+import type { SectorSizeName } from '../../../domain/proofs/parameters.ts';
 import { parseSectorSize } from '../../../input/values.ts';
 import { ask } from '../../../io/chain/calls/ask.ts';
 import { programOf } from '../../../io/chain/calls/rpc-endpoint.ts';

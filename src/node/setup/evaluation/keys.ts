@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expected, PosterError } from '../../../domain/errors.ts';
-import type { ParameterFile } from '../../../domain/parameters.ts';
+import type { ParameterFile } from '../../../domain/proofs/parameters.ts';
 import { folderSource, gatewaySource } from '../../../io/params/source.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { duration } from '../../../text/format.ts';

@@ -1,11 +1,11 @@
 /** Finds a recent WindowPoSt of a miner on the chain, and verifies it from the chain's data alone. */
 import { decodeSubmitWindowedPoSt, type SubmitWindowedPoStParams } from '../../../codec/chain/miner-params.ts';
 import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
-import { sectorsToProve, type TipSet, type TipSetKey } from '../../../domain/chain.ts';
+import { sectorsToProve, type TipSet, type TipSetKey } from '../../../domain/chain/chain.ts';
+import type { IncludedMessage } from '../../../domain/chain/message.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import { type ActorId, deadlineIndex, type Epoch, epoch } from '../../../domain/ids.ts';
-import type { IncludedMessage } from '../../../domain/message.ts';
-import { PROOF_BYTES } from '../../../domain/proof.ts';
+import { PROOF_BYTES } from '../../../domain/proofs/proof.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Verification, Verifier } from '../../../ports/verifier.ts';
 import { countOf } from '../../../text/format.ts';

@@ -1,6 +1,6 @@
 /** The first step of `evaluate`: compare a miner's live sectors with the storage paths. */
 import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
-import type { PartitionState } from '../../../domain/chain.ts';
+import type { PartitionState } from '../../../domain/chain/chain.ts';
 import { assert, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

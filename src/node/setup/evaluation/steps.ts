@@ -6,8 +6,8 @@
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { parameterFiles, sectorSizeOf } from '../../../domain/parameters.ts';
-import type { PoStProofType } from '../../../domain/proof.ts';
+import { parameterFiles, sectorSizeOf } from '../../../domain/proofs/parameters.ts';
+import type { PoStProofType } from '../../../domain/proofs/proof.ts';
 import { minerIds } from '../../../domain/roster.ts';
 import { isMissingMethod } from '../../../io/chain/rpc/errors.ts';
 import { bytesText } from '../../../text/format.ts';

@@ -8,7 +8,7 @@
  * Example: store-1 starts after it has missed a rotation, and two members refuse it. It blames itself, with a critical
  * alarm. Those two still reach each other, so they report store-1.
  */
-import type { Facts } from '../../../domain/alarms.ts';
+import type { Facts } from '../../../domain/monitoring/alarms.ts';
 import type { RosterMeshKey } from '../../../domain/roster.ts';
 
 export interface KeyHolder {

@@ -5,9 +5,9 @@ import { addressBytes, minerAddress, normalizeAddress, parseAddress } from '../.
 import { actorFromJson, minerInfoFromJson } from '../../../codec/chain/lotus-json-state.ts';
 import { readString } from '../../../codec/json-read.ts';
 import { isPosterError } from '../../../domain/errors.ts';
+import { FULL_NODE_COMMANDS, type FullNodeProgram } from '../../../domain/monitoring/setup.ts';
 import type { Tool } from '../../../domain/program-kinds.ts';
 import type { RosterMiner } from '../../../domain/roster.ts';
-import { FULL_NODE_COMMANDS, type FullNodeProgram } from '../../../domain/setup.ts';
 import type { Call } from '../../programs/common/connect.ts';
 import { programWithTool } from '../../programs/index.ts';
 

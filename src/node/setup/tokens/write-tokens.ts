@@ -3,8 +3,8 @@
 import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import { expected, isPosterError } from '../../../domain/errors.ts';
-import { tokenFileAdvice } from '../../../domain/rescue.ts';
-import type { FullNodeProgram } from '../../../domain/setup.ts';
+import { tokenFileAdvice } from '../../../domain/modes/rescue.ts';
+import type { FullNodeProgram } from '../../../domain/monitoring/setup.ts';
 import { parseApiInfo } from '../../../io/chain/rpc/endpoint-url.ts';
 import type { Config } from '../../base/config/config.ts';
 import { writeFileAtomic } from '../../base/home/files.ts';

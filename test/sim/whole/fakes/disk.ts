@@ -5,7 +5,7 @@ import { SECTOR_FAILURES, type VanillaRequest } from '../../../../src/codec/mesh
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { assert, PosterError } from '../../../../src/domain/errors.ts';
 import { hex32 } from '../../../../src/domain/ids.ts';
-import { proofShape } from '../../../../src/domain/proof.ts';
+import { proofShape } from '../../../../src/domain/proofs/proof.ts';
 import { withCause } from '../../../../src/io/native/storage/storage-texts.ts';
 import type { Clock } from '../../../../src/ports/clock.ts';
 import type {

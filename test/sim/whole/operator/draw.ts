@@ -15,7 +15,7 @@
  * - A machine with a full node boots in stages. The full node starts at its old head and syncs, and the miner software
  *   follows. Our node starts first or last.
  */
-import { MODES } from '../../../../src/domain/mode.ts';
+import { MODES } from '../../../../src/domain/modes/mode.ts';
 import { ROLES } from '../../../../src/domain/roster.ts';
 import { Random } from '../../common/random.ts';
 import { type CallerKind, type Layout, type MachineLayout, type MinerLayout, range, sectorsOf } from '../layout.ts';

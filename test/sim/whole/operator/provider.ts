@@ -1,6 +1,6 @@
 /** One run of a case: its world, what the operator can do there, and what the chain shows afterwards. */
 import { inspect } from 'node:util';
-import { sendsNothing } from '../../../../src/domain/mode.ts';
+import { sendsNothing } from '../../../../src/domain/modes/mode.ts';
 import { START_WALL_MS } from '../fakes/time.ts';
 import { Curio } from '../programs/curio.ts';
 import { Damocles } from '../programs/damocles.ts';

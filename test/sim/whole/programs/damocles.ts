@@ -9,7 +9,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { stringify } from 'smol-toml';
 import { PosterError } from '../../../../src/domain/errors.ts';
 import { limits } from '../../../../src/domain/limits.ts';
-import { proofShape } from '../../../../src/domain/proof.ts';
+import { proofShape } from '../../../../src/domain/proofs/proof.ts';
 import { retryUntilLate } from '../../../../src/node/programs/damocles/adapter/ext-prover.ts';
 import type { PostStatement } from '../../../../src/ports/verifier.ts';
 import { fakeDamoclesManager, outputOf, SWEEP_MS } from '../../../support/programs/damocles/manager.ts';

@@ -5,7 +5,7 @@
 
 import { mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { proofShape } from '../../../../src/domain/proof.ts';
+import { proofShape } from '../../../../src/domain/proofs/proof.ts';
 import { leafChallenges } from '../../../../src/miner-protocols/storage/wire.ts';
 import type { PostStatement } from '../../../../src/ports/verifier.ts';
 import { fakeVanilla } from '../../../support/fakes/fake-proofs.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { encodeMinerCall } from '../../../../src/codec/chain/miner-params.ts';
 import { drawTag } from '../../../../src/devnet/chain/randomness.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
-import { PROOF_BYTES } from '../../../../src/domain/proof.ts';
+import { PROOF_BYTES } from '../../../../src/domain/proofs/proof.ts';
 import type { ControlEvent } from '../../../../src/node/base/runtime/event-hub.ts';
 import { commROf, WINDOW_TYPE } from '../fakes/disk.ts';
 import type { Machine } from '../machine.ts';

@@ -1,7 +1,7 @@
 /** Calls `Prove` as Curio does. It encodes by reflection, so it shares no message code with the server. */
 import * as grpc from '@grpc/grpc-js';
 import protobuf from 'protobufjs';
-import { proofShape } from '../../../../src/domain/proof.ts';
+import { proofShape } from '../../../../src/domain/proofs/proof.ts';
 
 const { root } = protobuf.parse(`syntax = "proto3";
 	message Submit {

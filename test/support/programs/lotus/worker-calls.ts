@@ -3,7 +3,7 @@
  * tests with real sockets share these rules.
  */
 import assert from 'node:assert/strict';
-import { proofShape } from '../../../../src/domain/proof.ts';
+import { proofShape } from '../../../../src/domain/proofs/proof.ts';
 import { encodeSector } from '../../../../src/miner-protocols/storage/wire.ts';
 import type { PostStatement } from '../../../../src/ports/verifier.ts';
 

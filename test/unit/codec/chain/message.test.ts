@@ -23,9 +23,9 @@ import {
 	messageCid,
 	signedMessageCid,
 } from '../../../../src/codec/chain/message.ts';
+import type { Message, SignedMessage } from '../../../../src/domain/chain/message.ts';
 import { isPosterError } from '../../../../src/domain/errors.ts';
 import { attoFil, hex32 } from '../../../../src/domain/ids.ts';
-import type { Message, SignedMessage } from '../../../../src/domain/message.ts';
 import { fc } from '../../../support/seeded.ts';
 import { findObjects } from '../../../vectors/lotus-rpc.ts';
 

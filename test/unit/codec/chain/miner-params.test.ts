@@ -12,9 +12,9 @@ import {
 	minerMethod,
 } from '../../../../src/codec/chain/miner-params.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
+import type { MinerCall } from '../../../../src/domain/chain/message.ts';
 import { isPosterError } from '../../../../src/domain/errors.ts';
 import { deadlineIndex, epoch, hex32, partitionIndex } from '../../../../src/domain/ids.ts';
-import type { MinerCall } from '../../../../src/domain/message.ts';
 import { fc } from '../../../support/seeded.ts';
 import { findObjects, recording } from '../../../vectors/lotus-rpc.ts';
 

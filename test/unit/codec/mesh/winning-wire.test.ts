@@ -15,7 +15,7 @@ import {
 import { isPosterError } from '../../../../src/domain/errors.ts';
 import { actorId, hex32, sectorNumber } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
-import { proofShape } from '../../../../src/domain/proof.ts';
+import { proofShape } from '../../../../src/domain/proofs/proof.ts';
 import { fc, randomBytes } from '../../../support/seeded.ts';
 
 const challengeOf = (proofType: number): WinningChallenge => ({

@@ -13,7 +13,7 @@ import { buildDigest } from '../../../../src/core/sync/digest.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { attoFil, epoch, hex32, type NodeId, partitionIndex, sectorNumber } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
-import { PROOF_BYTES } from '../../../../src/domain/proof.ts';
+import { PROOF_BYTES } from '../../../../src/domain/proofs/proof.ts';
 import type { Role } from '../../../../src/domain/roster.ts';
 import type { Challenge } from '../../../../src/domain/work.ts';
 import { leaseOf } from '../../../support/claim-bench.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gasOf } from '../../../../src/devnet/actor/gas.ts';
-import type { Message } from '../../../../src/domain/message.ts';
+import type { Message } from '../../../../src/domain/chain/message.ts';
 import { BENCH_MINER, Bench } from '../../../support/devnet-bench.ts';
 import { GAS_TABLE } from '../../../support/gas-table.ts';
 import { recordedResult } from '../../../support/lotus-replay.ts';

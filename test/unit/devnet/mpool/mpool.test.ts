@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { exitCode } from '../../../../src/devnet/actor/abort.ts';
 import { estimateGas } from '../../../../src/devnet/mpool/estimate.ts';
+import type { Message } from '../../../../src/domain/chain/message.ts';
 import { attoFil } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
-import type { Message } from '../../../../src/domain/message.ts';
 import { Bench } from '../../../support/devnet-bench.ts';
 
 async function started(): Promise<Bench> {

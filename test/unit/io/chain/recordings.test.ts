@@ -5,7 +5,7 @@ import { messageFromJson, signedMessageFromJson } from '../../../../src/codec/ch
 import { signedMessageCid } from '../../../../src/codec/chain/message.ts';
 import { bitfieldFromJson } from '../../../../src/codec/chain/rle-plus.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
-import type { TipSetKey } from '../../../../src/domain/chain.ts';
+import type { TipSetKey } from '../../../../src/domain/chain/chain.ts';
 import { isPosterError } from '../../../../src/domain/errors.ts';
 import { actorId, attoFil, type CidText, cidText, deadlineIndex, epoch } from '../../../../src/domain/ids.ts';
 import { RpcEndpoint } from '../../../../src/io/chain/calls/rpc-endpoint.ts';

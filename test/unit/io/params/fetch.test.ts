@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { isPosterError } from '../../../../src/domain/errors.ts';
-import type { ParameterFile } from '../../../../src/domain/parameters.ts';
+import type { ParameterFile } from '../../../../src/domain/proofs/parameters.ts';
 import { type FetchStep, fetchParameterFile } from '../../../../src/io/params/fetch.ts';
 import { folderSource, gatewaySource, type ParameterSource } from '../../../../src/io/params/source.ts';
 import type { Clock } from '../../../../src/ports/clock.ts';

@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { isPosterError } from '../../../../src/domain/errors.ts';
-import type { ParameterFile } from '../../../../src/domain/parameters.ts';
+import type { ParameterFile } from '../../../../src/domain/proofs/parameters.ts';
 import { inspectParameterFile } from '../../../../src/io/params/inspect.ts';
 import { madeKey, madeParameters } from '../../../support/parameter-file.ts';
 import { temporaryFolder } from '../../../support/temporary-folder.ts';

@@ -5,7 +5,7 @@
  * "Power" here means what a token permits. It has nothing to do with storage power.
  */
 
-import { type FullNodeProgram, tokenCommand } from '../../../../domain/setup.ts';
+import { type FullNodeProgram, tokenCommand } from '../../../../domain/monitoring/setup.ts';
 import { isStronger, type Permission } from '../../../../io/chain/checks/permissions.ts';
 import type { Config } from '../config.ts';
 

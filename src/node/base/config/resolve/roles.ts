@@ -6,9 +6,9 @@
  */
 
 import { minerAddress } from '../../../../codec/chain/address.ts';
-import type { Diagnosis, Facts } from '../../../../domain/alarms.ts';
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
+import type { Diagnosis, Facts } from '../../../../domain/monitoring/alarms.ts';
 import {
 	hasSender,
 	isAssigned,

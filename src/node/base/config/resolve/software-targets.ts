@@ -4,9 +4,9 @@
  * also reads the secret from which the tokens for Curio are made.
  */
 
+import { ownValue } from '../../../../domain/collections/own-value.ts';
 import { isPosterError, PosterError } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
-import { ownValue } from '../../../../domain/own-value.ts';
 import { decodeText } from '../../../../input/values.ts';
 import { parseApiInfo } from '../../../../io/chain/rpc/endpoint-url.ts';
 import { existingPaths } from '../../../../io/native/storage/probe-storage.ts';

@@ -1,6 +1,6 @@
 /** Lists the effective settings with their sources, without secrets. */
 
-import { filText } from '../../../../domain/fees.ts';
+import { filText } from '../../../../domain/chain/fees.ts';
 import { attoFil } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { binaryVariable } from '../../../../io/native/build/build.ts';

@@ -9,7 +9,7 @@
  * is stalled at once if another chain node reports epoch 120.
  */
 
-import type { TipSet } from '../../../../domain/chain.ts';
+import type { TipSet } from '../../../../domain/chain/chain.ts';
 import { epoch as toEpoch } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { Chain } from '../../../../ports/chain.ts';

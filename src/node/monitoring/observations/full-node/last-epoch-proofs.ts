@@ -8,7 +8,7 @@
  * partition as landed, so `deadline-at-risk` ends at 100.
  */
 
-import type { TipSet } from '../../../../domain/chain.ts';
+import type { TipSet } from '../../../../domain/chain/chain.ts';
 import { expected } from '../../../../domain/errors.ts';
 import type { WorkId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';

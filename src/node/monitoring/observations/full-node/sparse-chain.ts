@@ -10,7 +10,7 @@
  *
  * Example: each tipset follows four null rounds, and adds 3 to the score. After five of them, the chain is sparse.
  */
-import type { TipSet } from '../../../../domain/chain.ts';
+import type { TipSet } from '../../../../domain/chain/chain.ts';
 import { limits } from '../../../../domain/limits.ts';
 
 /** The chain is sparse from the first score, or from a stall, until the second. The distance prevents flapping. */

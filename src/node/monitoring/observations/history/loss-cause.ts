@@ -7,8 +7,9 @@
  * Example: both provers are down from the challenge to the close. The journal has stored them as the causes of
  * `deadline-at-risk`, so the text names both, and not the spare storage node that was down too.
  */
-import { rowOf } from '../../../../domain/alarms.ts';
-import { epochsToClose } from '../../../../domain/chain-timing.ts';
+
+import { epochsToClose } from '../../../../domain/chain/chain-timing.ts';
+import { rowOf } from '../../../../domain/monitoring/alarms.ts';
 import { NODE_STOPPED, type PastEvent } from './past-event.ts';
 import type { HistoryRow } from './row.ts';
 

@@ -8,7 +8,7 @@
  * and explains it from the stored incidents.
  */
 import { actorIdOfAddress, minerAddress } from '../../../../codec/chain/address.ts';
-import { sendsNothing } from '../../../../domain/mode.ts';
+import { sendsNothing } from '../../../../domain/modes/mode.ts';
 import { isGranted, minerIds } from '../../../../domain/roster.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import type { Health, MinerState } from '../sectors/api.ts';

@@ -11,7 +11,7 @@
  */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { CoreReader, Outcome, PartitionView } from '../../../../core/reader.ts';
-import { setBounded } from '../../../../domain/bounded-map.ts';
+import { setBounded } from '../../../../domain/collections/bounded-map.ts';
 import type { NodeId, WorkId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { Clock } from '../../../../ports/clock.ts';

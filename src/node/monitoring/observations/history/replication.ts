@@ -8,7 +8,7 @@
  * round continues after those and gets 1,000 and 500. The node then waits until the submitter announces a change.
  */
 import { z } from 'zod';
-import { setBounded } from '../../../../domain/bounded-map.ts';
+import { setBounded } from '../../../../domain/collections/bounded-map.ts';
 import { expected } from '../../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';

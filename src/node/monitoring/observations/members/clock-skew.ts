@@ -6,8 +6,9 @@
  * Example: the clock of a is 10 minutes behind b and c, so a raises the alarm. b differs from a but agrees with c, and
  * raises nothing. Without c, both would raise one alarm with the subject "a and b".
  */
-import type { Facts } from '../../../../domain/alarms.ts';
+
 import { limits } from '../../../../domain/limits.ts';
+import type { Facts } from '../../../../domain/monitoring/alarms.ts';
 import { shuffled } from '../../../../ports/random.ts';
 import { coarseDuration } from '../../../../text/format.ts';
 import type { Needs } from '../../../base/node-base.ts';

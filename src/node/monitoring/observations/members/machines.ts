@@ -8,7 +8,7 @@
  */
 
 import { isIP } from 'node:net';
-import { ownValue } from '../../../../domain/own-value.ts';
+import { ownValue } from '../../../../domain/collections/own-value.ts';
 import { isLoopback } from '../../../../miner-protocols/listen.ts';
 import type { Profile } from './profile.ts';
 

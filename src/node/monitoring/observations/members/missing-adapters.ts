@@ -12,8 +12,8 @@
  */
 
 import { minerAddress } from '../../../../codec/chain/address.ts';
-import type { Facts } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
+import type { Facts } from '../../../../domain/monitoring/alarms.ts';
 import { hasSender, isAssigned, isGranted, type Role, type Roster } from '../../../../domain/roster.ts';
 import { LAST_RESORT } from '../../../../text/fix.ts';
 import { notGranted } from '../../../base/config/resolve/roles.ts';

@@ -9,7 +9,7 @@
  */
 
 import { isIP } from 'node:net';
-import { ownValue } from '../../../../domain/own-value.ts';
+import { ownValue } from '../../../../domain/collections/own-value.ts';
 import { parseApiInfo } from '../../../../io/chain/rpc/endpoint-url.ts';
 import type { Config } from '../../../base/config/config.ts';
 import { minerSoftwareOf } from '../../../base/config/resolve/miner-software.ts';

@@ -23,7 +23,7 @@ import { z } from 'zod';
 import { expected, isPosterError } from '../../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
-import { softwareProves } from '../../../../domain/mode.ts';
+import { softwareProves } from '../../../../domain/modes/mode.ts';
 import type { FullNodeWallet, LotusChain } from '../../../../io/chain/lotus-chain.ts';
 import { isSameServer } from '../../../../io/chain/rpc/same-server.ts';
 import type { Chain } from '../../../../ports/chain.ts';

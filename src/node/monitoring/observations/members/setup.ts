@@ -13,8 +13,8 @@
  */
 
 import { type ActorId, actorId } from '../../../../domain/ids.ts';
+import { FULL_NODE_PROGRAMS, PATH_LISTS, type PathList, type Setup } from '../../../../domain/monitoring/setup.ts';
 import { type ProgramKind, TOOLS, type Tool } from '../../../../domain/program-kinds.ts';
-import { FULL_NODE_PROGRAMS, PATH_LISTS, type PathList, type Setup } from '../../../../domain/setup.ts';
 import type { Config } from '../../../base/config/config.ts';
 import { programIn } from '../../../base/config/resolve/miner-software.ts';
 import type { Needs } from '../../../base/node-base.ts';

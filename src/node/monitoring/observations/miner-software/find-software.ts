@@ -11,11 +11,11 @@
  * That miner gets lotus-miner, and the others get Curio. Once Lotus has DisableWindowPoSt set, f01000 gets Curio too.
  */
 import { minerAddress } from '../../../../codec/chain/address.ts';
-import type { Diagnosis } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
+import type { Diagnosis } from '../../../../domain/monitoring/alarms.ts';
+import { UNKNOWN_SOFTWARE } from '../../../../domain/monitoring/setup.ts';
 import { PROGRAM_KINDS, type ProgramKind } from '../../../../domain/program-kinds.ts';
 import { isAssigned } from '../../../../domain/roster.ts';
-import { UNKNOWN_SOFTWARE } from '../../../../domain/setup.ts';
 import { anyPayer, lowBalance } from '../../../programs/common/payment.ts';
 import type { Program } from '../../../programs/common/program.ts';
 import { type ProgramSetup, type Setups, UNKNOWN_SETUP } from '../../../programs/common/setup.ts';

@@ -10,9 +10,9 @@
  * Example: the operator sets DisableWindowPoSt in lotus-miner's config.toml. The state stays `may-send` until
  * lotus-miner has started after that edit.
  */
-import { CHAIN_TIMING } from '../../../../domain/chain-timing.ts';
+import { CHAIN_TIMING } from '../../../../domain/chain/chain-timing.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
-import type { OldWindowPost } from '../../../../domain/mode.ts';
+import type { OldWindowPost } from '../../../../domain/modes/mode.ts';
 import type { ProgramKind } from '../../../../domain/program-kinds.ts';
 import { listText } from '../../../../text/lists.ts';
 import type { SharedValues } from '../../../base/messaging/shared-values.ts';

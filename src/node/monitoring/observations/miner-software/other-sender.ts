@@ -11,7 +11,7 @@
  */
 import { z } from 'zod';
 import { minerAddress } from '../../../../codec/chain/address.ts';
-import { PROVING_PERIOD_EPOCHS } from '../../../../domain/chain-timing.ts';
+import { PROVING_PERIOD_EPOCHS } from '../../../../domain/chain/chain-timing.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { renewedValue, type SharedValues } from '../../../base/messaging/shared-values.ts';

@@ -12,10 +12,10 @@
  */
 import { z } from 'zod';
 import { minerAddress } from '../../../../codec/chain/address.ts';
-import type { Facts } from '../../../../domain/alarms.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
-import type { PartitionState } from '../../../../domain/chain.ts';
+import type { PartitionState } from '../../../../domain/chain/chain.ts';
 import { type ActorId, deadlineIndex } from '../../../../domain/ids.ts';
+import type { Facts } from '../../../../domain/monitoring/alarms.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import { coarseDuration, countOf } from '../../../../text/format.ts';
 import type { Needs } from '../../../base/node-base.ts';

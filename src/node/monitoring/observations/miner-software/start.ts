@@ -6,7 +6,7 @@ import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ChainView } from '../../../../core/api.ts';
 import { expected } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
-import { sendsNothing, softwareProves } from '../../../../domain/mode.ts';
+import { sendsNothing, softwareProves } from '../../../../domain/modes/mode.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import { servedMinerIds } from '../../../base/config/served-miners.ts';
 import type { Needs } from '../../../base/node-base.ts';

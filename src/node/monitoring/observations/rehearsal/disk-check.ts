@@ -9,7 +9,7 @@
  */
 
 import { raceSignal } from 'race-signal';
-import type { Diagnosis } from '../../../../domain/alarms.ts';
+import type { Diagnosis } from '../../../../domain/monitoring/alarms.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import { withTimeout } from '../../../base/runtime/with-timeout.ts';
 import type { Attempt } from './step.ts';

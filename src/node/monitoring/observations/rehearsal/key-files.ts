@@ -8,7 +8,7 @@
  * and advises `chmod 600`.
  */
 
-import type { Diagnosis } from '../../../../domain/alarms.ts';
+import type { Diagnosis } from '../../../../domain/monitoring/alarms.ts';
 import { readKeyFiles } from '../../../../io/chain/wallets/key-file-wallet.ts';
 import { shellCommand } from '../../../../text/shell.ts';
 import { walletsOf } from '../../../base/config/served-miners.ts';

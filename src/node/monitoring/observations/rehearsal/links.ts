@@ -12,11 +12,11 @@
 
 import { z } from 'zod';
 import type { MemberView } from '../../../../core/reader.ts';
-import type { Facts } from '../../../../domain/alarms.ts';
-import { setBounded } from '../../../../domain/bounded-map.ts';
+import { setBounded } from '../../../../domain/collections/bounded-map.ts';
 import { expected, isPosterError } from '../../../../domain/errors.ts';
 import type { NodeId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
+import type { Facts } from '../../../../domain/monitoring/alarms.ts';
 import { isLargeMesh } from '../../../../domain/neighbours.ts';
 import { isLoopback } from '../../../../io/libp2p/connections/addresses.ts';
 import { shellCommand } from '../../../../text/shell.ts';

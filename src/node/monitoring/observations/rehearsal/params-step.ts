@@ -11,11 +11,11 @@
 import { join } from 'node:path';
 import { raceSignal } from 'race-signal';
 import { sha256Hex } from '../../../../codec/mesh/work-id.ts';
-import type { Diagnosis } from '../../../../domain/alarms.ts';
 import { expected, hasCode, isPosterError, PosterError } from '../../../../domain/errors.ts';
 import { actorId, type Hex32, sectorNumber } from '../../../../domain/ids.ts';
-import { circuitName, type ParameterFile, parameterFiles, sectorSizeOf } from '../../../../domain/parameters.ts';
-import { isWindowProofType, type PoStProofType, PROOF_BYTES, proofShape } from '../../../../domain/proof.ts';
+import type { Diagnosis } from '../../../../domain/monitoring/alarms.ts';
+import { circuitName, type ParameterFile, parameterFiles, sectorSizeOf } from '../../../../domain/proofs/parameters.ts';
+import { isWindowProofType, type PoStProofType, PROOF_BYTES, proofShape } from '../../../../domain/proofs/proof.ts';
 import { checkParameterLayout, inspectParameterFile } from '../../../../io/params/inspect.ts';
 import { mounts } from '../../../../mounts/index.ts';
 import type { VerifyingKey } from '../../../../ports/verifier.ts';

@@ -1,10 +1,10 @@
 /** The parts of the node that the steps use, and helpers that say which miners a step concerns. */
 
 import type { CoreReader } from '../../../../core/reader.ts';
-import { alarmOf, type Code, type Diagnosis, type Facts } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
-import { sectorSizeOf } from '../../../../domain/parameters.ts';
-import type { PoStProofType } from '../../../../domain/proof.ts';
+import { alarmOf, type Code, type Diagnosis, type Facts } from '../../../../domain/monitoring/alarms.ts';
+import { sectorSizeOf } from '../../../../domain/proofs/parameters.ts';
+import type { PoStProofType } from '../../../../domain/proofs/proof.ts';
 import type { VerifyingKey } from '../../../../ports/verifier.ts';
 import type { LiveConfig } from '../../../base/config/reload/live-config.ts';
 import { servedMinerIds } from '../../../base/config/served-miners.ts';

@@ -9,9 +9,9 @@
 
 import { constants } from 'node:fs';
 import { dirname } from 'node:path';
-import type { Diagnosis } from '../../../../domain/alarms.ts';
 import { expected, hasCode, PosterError } from '../../../../domain/errors.ts';
-import { type PoStProofType, proofShape } from '../../../../domain/proof.ts';
+import type { Diagnosis } from '../../../../domain/monitoring/alarms.ts';
+import { type PoStProofType, proofShape } from '../../../../domain/proofs/proof.ts';
 import { mounts } from '../../../../mounts/index.ts';
 import { bytesText } from '../../../../text/format.ts';
 import { shellCommand } from '../../../../text/shell.ts';

@@ -14,8 +14,9 @@
  *     a firewall blocks s                 a `storage-unreachable` problem    retries, and then raises that alarm
  *     a real partition is being fetched   'later'                            keeps the last result, and retries
  */
-import type { Alarm, Diagnosis } from '../../../../domain/alarms.ts';
+
 import type { ActorId } from '../../../../domain/ids.ts';
+import type { Alarm, Diagnosis } from '../../../../domain/monitoring/alarms.ts';
 
 /** What a failed step has found, as an alarm. If several steps return the same code and subject, it is raised once. */
 export type Problem = Alarm & {

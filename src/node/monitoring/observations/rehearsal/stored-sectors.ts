@@ -10,7 +10,7 @@ import { z } from 'zod';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import { hex32 } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
-import { isWindowProofType } from '../../../../domain/proof.ts';
+import { isWindowProofType } from '../../../../domain/proofs/proof.ts';
 import type { Random } from '../../../../ports/random.ts';
 import { count, list, sectorId, u53 } from '../../../base/messaging/bounds.ts';
 import { query } from '../../../base/messaging/fields.ts';

@@ -9,11 +9,11 @@
  */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ChainView, PoolMessage } from '../../../../core/api.ts';
-import { DEGRADED } from '../../../../domain/alarms.ts';
-import type { TipSet } from '../../../../domain/chain.ts';
+import type { TipSet } from '../../../../domain/chain/chain.ts';
 import { expected } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
-import { sendsNothing } from '../../../../domain/mode.ts';
+import { sendsNothing } from '../../../../domain/modes/mode.ts';
+import { DEGRADED } from '../../../../domain/monitoring/alarms.ts';
 import { hasSender, type RosterMiner } from '../../../../domain/roster.ts';
 import type { SenderCheck } from '../../../proving/chain/sender-check.ts';
 import type { Wallets } from '../../../proving/chain/wallets.ts';

@@ -10,7 +10,7 @@
 
 import { PosterError } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
-import type { PoStProofType } from '../../../../domain/proof.ts';
+import type { PoStProofType } from '../../../../domain/proofs/proof.ts';
 import { impliesWinning } from '../../../base/config/config.ts';
 import type { ObservedSlot } from '../../../proving/winning/observed-slot.ts';
 import type { ParamsStep } from './params-step.ts';

@@ -7,10 +7,11 @@
  * Example: /opt/prover loses its execute permission, and the slots gpu0 and gpu1 both fail with EACCES. Both problems
  * have the subject /opt/prover, and advise `chmod +x /opt/prover`.
  */
-import type { Diagnosis } from '../../../../domain/alarms.ts';
+
 import { hasCode, isPosterError } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
-import type { Component } from '../../../../domain/path.ts';
+import type { Diagnosis } from '../../../../domain/monitoring/alarms.ts';
+import type { Component } from '../../../../domain/monitoring/path.ts';
 import { shellCommand } from '../../../../text/shell.ts';
 import { lacksMemory } from '../../../proving/workers/lacks-memory.ts';
 import { type LocalParts, ownProblem } from './parts.ts';

@@ -6,7 +6,7 @@
 import { z } from 'zod';
 import type { SectorFailure } from '../../../../codec/mesh/vanilla.ts';
 import type { Bitfield } from '../../../../domain/bitfield.ts';
-import type { DeadlineInfo, MinerInfo, PartitionState, TipSet } from '../../../../domain/chain.ts';
+import type { DeadlineInfo, MinerInfo, PartitionState, TipSet } from '../../../../domain/chain/chain.ts';
 import type { ActorId, Hex32 } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { count, isSmall, list, text, u53 } from '../../../base/messaging/bounds.ts';

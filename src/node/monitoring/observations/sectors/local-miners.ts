@@ -10,7 +10,7 @@
  */
 
 import { minerAddress } from '../../../../codec/chain/address.ts';
-import type { TipSet } from '../../../../domain/chain.ts';
+import type { TipSet } from '../../../../domain/chain/chain.ts';
 import { PosterError } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import type { RequestOf, ResponseOf } from '../../../base/messaging/fields.ts';

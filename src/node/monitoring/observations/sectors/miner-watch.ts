@@ -15,10 +15,10 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { Bitfield } from '../../../../domain/bitfield.ts';
-import type { TipSet } from '../../../../domain/chain.ts';
+import type { TipSet } from '../../../../domain/chain/chain.ts';
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
-import { sendsNothing } from '../../../../domain/mode.ts';
+import { sendsNothing } from '../../../../domain/modes/mode.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import { Semaphore } from '../../../../ports/semaphore.ts';
 import type { Needs } from '../../../base/node-base.ts';

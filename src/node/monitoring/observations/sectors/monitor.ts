@@ -14,12 +14,12 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { minerAddress } from '../../../../codec/chain/address.ts';
-import { ALARMS, CODES, type Facts } from '../../../../domain/alarms.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
-import { setBounded } from '../../../../domain/bounded-map.ts';
+import { setBounded } from '../../../../domain/collections/bounded-map.ts';
 import { expected, PosterError } from '../../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
+import { ALARMS, CODES, type Facts } from '../../../../domain/monitoring/alarms.ts';
 import type { AskOptions, Query } from '../../../base/messaging/queries.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import type {

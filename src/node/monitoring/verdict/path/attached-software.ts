@@ -13,7 +13,7 @@
  */
 
 import type { ActorId } from '../../../../domain/ids.ts';
-import type { Component } from '../../../../domain/path.ts';
+import type { Component } from '../../../../domain/monitoring/path.ts';
 import type { ProgramKind } from '../../../../domain/program-kinds.ts';
 import type { Program } from '../../../programs/common/program.ts';
 import { lacksFallback, type ProgramSetup } from '../../../programs/common/setup.ts';

@@ -11,8 +11,8 @@
  */
 
 import { minerAddress } from '../../../../codec/chain/address.ts';
+import { ownValue } from '../../../../domain/collections/own-value.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
-import { ownValue } from '../../../../domain/own-value.ts';
 import { isAssigned } from '../../../../domain/roster.ts';
 import { countOf } from '../../../../text/format.ts';
 import { listText, minersText } from '../../../../text/lists.ts';

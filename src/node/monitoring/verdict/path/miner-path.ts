@@ -18,7 +18,7 @@
  */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
-import type { Component } from '../../../../domain/path.ts';
+import type { Component } from '../../../../domain/monitoring/path.ts';
 import { isAssigned, type Role } from '../../../../domain/roster.ts';
 import type { Program } from '../../../programs/common/program.ts';
 import { brokenBy, hostsOf, minersOf, stoppedRoles } from '../../alarms/faults.ts';

@@ -3,7 +3,7 @@
  */
 
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
-import { type MinerMode, type OldWindowPost, softwareMaySend } from '../../../../domain/mode.ts';
+import { type MinerMode, type OldWindowPost, softwareMaySend } from '../../../../domain/modes/mode.ts';
 import { isGranted } from '../../../../domain/roster.ts';
 import type { Setups } from '../../../programs/common/setup.ts';
 import type { Incident } from '../../alarms/incident.ts';

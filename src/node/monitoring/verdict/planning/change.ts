@@ -10,8 +10,8 @@
 import { z } from 'zod';
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import { type ActorId, actorId } from '../../../../domain/ids.ts';
-import { MODES } from '../../../../domain/mode.ts';
-import { type Component, SOFTWARE } from '../../../../domain/path.ts';
+import { MODES } from '../../../../domain/modes/mode.ts';
+import { type Component, SOFTWARE } from '../../../../domain/monitoring/path.ts';
 import { ROLES } from '../../../../domain/roster.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import { coarseDuration, countOf } from '../../../../text/format.ts';

@@ -14,8 +14,8 @@
  */
 
 import { minerAddress } from '../../../../codec/chain/address.ts';
-import type { Code } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
+import type { Code } from '../../../../domain/monitoring/alarms.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import { listText, minersText } from '../../../../text/lists.ts';
 import type { Member } from '../../observations/members/members.ts';

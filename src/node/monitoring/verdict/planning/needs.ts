@@ -10,7 +10,7 @@
  * before 990, it must be back by 1040. From 990 on, this deadline does not need it.
  */
 import { limits } from '../../../../domain/limits.ts';
-import { standbySendEpoch } from '../../../../domain/standby.ts';
+import { standbySendEpoch } from '../../../../domain/modes/standby.ts';
 import { LANDING_EPOCHS } from '../../observations/miner-software/deadlines/expectation.ts';
 import { hasSoftwareOutage } from '../miner-software.ts';
 import { isSubmitting } from '../path/situation.ts';

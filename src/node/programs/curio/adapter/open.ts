@@ -1,6 +1,6 @@
 /** Starts the server that [curio] configures. */
 
-import { CHAIN_TIMING, msToClose } from '../../../../domain/chain-timing.ts';
+import { CHAIN_TIMING, msToClose } from '../../../../domain/chain/chain-timing.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { Adapter } from '../../../../miner-protocols/adapter-list.ts';

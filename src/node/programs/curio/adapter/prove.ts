@@ -2,7 +2,7 @@
 import { assert, isPosterError, PosterError } from '../../../../domain/errors.ts';
 import { actorId, hex32 } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
-import { proofShape } from '../../../../domain/proof.ts';
+import { proofShape } from '../../../../domain/proofs/proof.ts';
 import type { ProofService } from '../../../../ports/proof-service.ts';
 import { Semaphore } from '../../../../ports/semaphore.ts';
 import type { Needs } from '../../../base/node-base.ts';

@@ -1,7 +1,7 @@
 /** Proves a Damocles request, which lists the sectors of several partitions without their boundaries. */
 import type { ManifestSector } from '../../../../codec/mesh/manifest.ts';
 import type { SectorChallenge } from '../../../../codec/mesh/vanilla.ts';
-import { proofShape } from '../../../../domain/proof.ts';
+import { proofShape } from '../../../../domain/proofs/proof.ts';
 import { invalidRequest } from '../../../../miner-protocols/input.ts';
 import type { ProofService, WindowProof } from '../../../../ports/proof-service.ts';
 

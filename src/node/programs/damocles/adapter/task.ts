@@ -1,7 +1,7 @@
 /** The fields that Damocles' two protocols share (pkg/extproc/stage in damocles-manager). */
 
 import { z } from 'zod';
-import { msToClose } from '../../../../domain/chain-timing.ts';
+import { msToClose } from '../../../../domain/chain/chain-timing.ts';
 import { hex32 } from '../../../../domain/ids.ts';
 
 const SIZES = ['2KiB', '8MiB', '512MiB', '32GiB', '64GiB'];

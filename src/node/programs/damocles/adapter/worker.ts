@@ -6,7 +6,7 @@
  */
 
 import { z } from 'zod';
-import { setBounded } from '../../../../domain/bounded-map.ts';
+import { setBounded } from '../../../../domain/collections/bounded-map.ts';
 import { expected, isPosterError, PosterError } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { Adapter } from '../../../../miner-protocols/adapter-list.ts';

@@ -14,7 +14,7 @@ import type { SectorChallenge } from '../../../../codec/mesh/vanilla.ts';
 import { PosterError } from '../../../../domain/errors.ts';
 import { type ActorId, hex32 } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
-import { proofShape } from '../../../../domain/proof.ts';
+import { proofShape } from '../../../../domain/proofs/proof.ts';
 import { invalidRequest, minerField, parseRequest } from '../../../../miner-protocols/input.ts';
 import type { AdapterPorts } from '../../../../miner-protocols/ports.ts';
 import type { RemoteReader } from '../../../../miner-protocols/storage/remote-reader.ts';

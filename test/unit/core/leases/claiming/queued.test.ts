@@ -7,7 +7,7 @@ import { claimDelayMs, currentLoad } from '../../../../../src/core/leases/index.
 import { createJob } from '../../../../../src/core/leases/jobs.ts';
 import { neededMs } from '../../../../../src/core/leases/planning/load.ts';
 import { claimOf } from '../../../../../src/core/leases/state.ts';
-import type { PoStProofType } from '../../../../../src/domain/proof.ts';
+import type { PoStProofType } from '../../../../../src/domain/proofs/proof.ts';
 import { CoreBench, DUE_CHALLENGE as challenge, idleRecord } from '../../../../support/core.ts';
 import { dueOf, workIn } from '../../../../support/submit-bench.ts';
 import { showChain } from '../../events.ts';

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { recoveryItem } from '../../../../../src/codec/mesh/recovery.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
-import { adviceOf } from '../../../../../src/domain/setup.ts';
+import { adviceOf } from '../../../../../src/domain/monitoring/setup.ts';
 import { DUE_CHALLENGE as challenge, MINER } from '../../../../support/core.ts';
 import { FIL, Market, NANO_FIL, PLAIN_GAS, VERIFIED_GAS } from '../../../../support/market.ts';
 import { NOW, of, SubmitBench } from '../../../../support/submit-bench.ts';

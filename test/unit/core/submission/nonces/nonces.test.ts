@@ -6,9 +6,9 @@ import { shortHash } from '../../../../../src/codec/mesh/work-id.ts';
 import type { Effect, EffectOf, PoolMessage } from '../../../../../src/core/api.ts';
 import { leastPremiumAt } from '../../../../../src/core/submission/fees/fee-policy.ts';
 import { buildRecord } from '../../../../../src/core/sync/heartbeat.ts';
+import type { Message } from '../../../../../src/domain/chain/message.ts';
 import { attoFil, deadlineIndex } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
-import type { Message } from '../../../../../src/domain/message.ts';
 import { DUE_CHALLENGE as challenge, idleRecord } from '../../../../support/core.ts';
 import { Market, PLAIN_GAS } from '../../../../support/market.ts';
 import {

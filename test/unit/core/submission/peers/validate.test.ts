@@ -16,9 +16,9 @@ import {
 	MESSAGE_CHECKS_PER_AUTHOR,
 } from '../../../../../src/core/submission/peers/validate.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
+import type { SignedMessage } from '../../../../../src/domain/chain/message.ts';
 import { attoFil, epoch } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
-import type { SignedMessage } from '../../../../../src/domain/message.ts';
 import type { World } from '../../../../sim/core/world.ts';
 import { Story } from '../../../../stories/story.ts';
 

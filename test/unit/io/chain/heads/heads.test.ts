@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { WebSocket } from 'ws';
 import { headChangesFromJson } from '../../../../../src/codec/chain/lotus-json-state.ts';
-import type { HeadChange } from '../../../../../src/domain/chain.ts';
+import type { HeadChange } from '../../../../../src/domain/chain/chain.ts';
 import { monoMs } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { HEAD_FRAME_BYTES } from '../../../../../src/io/chain/calls/rpc-endpoint.ts';

@@ -4,7 +4,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { program } from '../../../../../src/cli/program.ts';
-import { ALARMS } from '../../../../../src/domain/alarms.ts';
+import { ALARMS } from '../../../../../src/domain/monitoring/alarms.ts';
 import { incidentsOf } from '../../../../../src/node/monitoring/alarms/describe.ts';
 import { PROGRAMS } from '../../../../../src/node/programs/index.ts';
 

@@ -1,7 +1,7 @@
 /** A person who has just been woken reads a page from the top, and runs its commands as they are printed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ALARMS } from '../../../../../src/domain/alarms.ts';
+import { ALARMS } from '../../../../../src/domain/monitoring/alarms.ts';
 import { incidentsOf } from '../../../../../src/node/monitoring/alarms/describe.ts';
 import { reminderOf } from '../../../../../src/node/monitoring/notifications/loss-reminder.ts';
 import { notificationText } from '../../../../../src/node/monitoring/notifications/notification.ts';

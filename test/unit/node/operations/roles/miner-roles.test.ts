@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Hono } from 'hono';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
-import { WINDOW_TYPES } from '../../../../../src/domain/parameters.ts';
+import { WINDOW_TYPES } from '../../../../../src/domain/proofs/parameters.ts';
 import { serveMinerRoles } from '../../../../../src/node/operations/roles/miner-roles.ts';
 import { serveRoleChecks } from '../../../../../src/node/operations/roles/role-check.ts';
 import { roleFaults } from '../../../../../src/node/operations/roles/start.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { DeadlineInfo } from '../../../../../src/domain/chain.ts';
+import type { DeadlineInfo } from '../../../../../src/domain/chain/chain.ts';
 import { deadlineIndex, epoch } from '../../../../../src/domain/ids.ts';
 import { deadlineAfter, dueDeadlines } from '../../../../../src/node/proving/chain/due-deadlines.ts';
 import { fc } from '../../../../support/seeded.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
-import type { PartitionState, SectorOnChain, TipSet, TipSetKey } from '../../../../../src/domain/chain.ts';
-import { proofGas } from '../../../../../src/domain/gas.ts';
+import type { PartitionState, SectorOnChain, TipSet, TipSetKey } from '../../../../../src/domain/chain/chain.ts';
+import { proofGas } from '../../../../../src/domain/chain/gas.ts';
 import { actorId, cidText, deadlineIndex, type Hex32, hex32, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { type EffectParts, Effects } from '../../../../../src/node/compose/effects.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { ChainView, Event } from '../../../../../src/core/api.ts';
-import type { TipSet } from '../../../../../src/domain/chain.ts';
+import type { TipSet } from '../../../../../src/domain/chain/chain.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, attoFil, cidText, epoch, monoMs } from '../../../../../src/domain/ids.ts';
 import { CHAIN_MINERS_AT_ONCE, ChainFollower } from '../../../../../src/node/proving/chain/follower.ts';

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { limits } from '../../../../../src/domain/limits.ts';
-import { adviceOf } from '../../../../../src/domain/setup.ts';
+import { adviceOf } from '../../../../../src/domain/monitoring/setup.ts';
 import { RpcEndpoint } from '../../../../../src/io/chain/calls/rpc-endpoint.ts';
 import { LotusChain } from '../../../../../src/io/chain/lotus-chain.ts';
 import { timedOut } from '../../../../../src/io/chain/rpc/errors.ts';

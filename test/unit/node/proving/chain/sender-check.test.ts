@@ -3,7 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { type AttoFil, attoFil, epoch } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
-import { adviceOf } from '../../../../../src/domain/setup.ts';
+import { adviceOf } from '../../../../../src/domain/monitoring/setup.ts';
 import { PROGRAMS } from '../../../../../src/node/programs/index.ts';
 import { SenderCheck } from '../../../../../src/node/proving/chain/sender-check.ts';
 import type { Wallet } from '../../../../../src/ports/wallet.ts';

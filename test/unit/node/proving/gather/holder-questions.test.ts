@@ -10,7 +10,7 @@ import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { nodeId, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
-import { proofShape } from '../../../../../src/domain/proof.ts';
+import { proofShape } from '../../../../../src/domain/proofs/proof.ts';
 import { StepTimes } from '../../../../../src/node/base/runtime/step-times.ts';
 import { ManifestStore } from '../../../../../src/node/proving/chain/manifest-store.ts';
 import { Gatherer } from '../../../../../src/node/proving/gather/gatherer.ts';

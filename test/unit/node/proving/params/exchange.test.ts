@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { encodeCbor } from '../../../../../src/codec/cbor.ts';
 import { type NodeId, nodeId } from '../../../../../src/domain/ids.ts';
-import { PUBLISHED_PARAMETERS } from '../../../../../src/domain/parameters.ts';
+import { PUBLISHED_PARAMETERS } from '../../../../../src/domain/proofs/parameters.ts';
 import { fetchParameterFile } from '../../../../../src/io/params/fetch.ts';
 import { httpSource } from '../../../../../src/io/params/source.ts';
 import {

@@ -4,7 +4,11 @@ import { chmod, mkdir, readdir, readFile, rename, rm, stat, utimes, writeFile } 
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
-import { type ParameterFile, PUBLISHED_PARAMETERS, parameterFiles } from '../../../../../src/domain/parameters.ts';
+import {
+	type ParameterFile,
+	PUBLISHED_PARAMETERS,
+	parameterFiles,
+} from '../../../../../src/domain/proofs/parameters.ts';
 import { folderSource } from '../../../../../src/io/params/source.ts';
 import { lockHome, takeLock } from '../../../../../src/node/base/home/lock.ts';
 import { fetchParameters, verifyParameters } from '../../../../../src/node/proving/params/params.ts';

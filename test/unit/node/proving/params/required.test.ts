@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { circuitName } from '../../../../../src/domain/parameters.ts';
+import { circuitName } from '../../../../../src/domain/proofs/parameters.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { type NamedParameters, wantedParameters } from '../../../../../src/node/proving/params/required.ts';
 

@@ -11,7 +11,7 @@ import type { Effect, EventOf } from '../../../../../src/core/api.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { hex32, nodeId, type SectorNumber, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
-import { proofShape } from '../../../../../src/domain/proof.ts';
+import { proofShape } from '../../../../../src/domain/proofs/proof.ts';
 import {
 	serveVanilla,
 	VANILLA_STALL_MS,

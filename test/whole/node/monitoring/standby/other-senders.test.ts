@@ -1,7 +1,7 @@
 /** A take-over is finished only if no other program sends, whatever the settings and the config's entries say. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PROVING_PERIOD_EPOCHS } from '../../../../../src/domain/chain-timing.ts';
+import { PROVING_PERIOD_EPOCHS } from '../../../../../src/domain/chain/chain-timing.ts';
 import type { CallerKind } from '../../../../sim/whole/layout.ts';
 import { setWindowPost } from '../../../../sim/whole/operator/provider.ts';
 import { epochsOf } from '../../../../sim/whole/steps/deadline-steps.ts';

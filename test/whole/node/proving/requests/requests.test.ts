@@ -1,7 +1,7 @@
 /** Requests through one node that has no full node: a damaged sector, and the ways to stop. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PROOF_BYTES } from '../../../../../src/domain/proof.ts';
+import { PROOF_BYTES } from '../../../../../src/domain/proofs/proof.ts';
 import { claimsOf, TIMING, windowRequest } from '../../../../sim/whole/steps/deadline-steps.ts';
 import { World } from '../../../../sim/whole/world.ts';
 

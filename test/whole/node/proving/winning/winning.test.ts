@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { parameterFiles } from '../../../../../src/domain/parameters.ts';
+import { parameterFiles } from '../../../../../src/domain/proofs/parameters.ts';
 import { commROf, WINNING_TYPE } from '../../../../sim/whole/fakes/disk.ts';
 import { CHALLENGE, DUE } from '../../../../sim/whole/plan.ts';
 import { complete, layoutOf, SECTORS } from '../../../../sim/whole/steps/monitored.ts';

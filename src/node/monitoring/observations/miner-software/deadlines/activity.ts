@@ -10,7 +10,7 @@
  */
 import type { ChainView, ChallengeView } from '../../../../../core/api.ts';
 import type { CoreReader } from '../../../../../core/reader.ts';
-import { standbySendEpoch } from '../../../../../domain/standby.ts';
+import { standbySendEpoch } from '../../../../../domain/modes/standby.ts';
 import type { WorkItem } from '../../../../../domain/work.ts';
 import type { ProvingSoftware } from '../find-software.ts';
 import type { Interruption } from './interruptions.ts';

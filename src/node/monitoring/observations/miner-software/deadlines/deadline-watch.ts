@@ -16,7 +16,7 @@
 
 import { minerAddress } from '../../../../../codec/chain/address.ts';
 import type { ChainView, ChallengeView } from '../../../../../core/api.ts';
-import { sectorsToProve, type TipSet } from '../../../../../domain/chain.ts';
+import { sectorsToProve, type TipSet } from '../../../../../domain/chain/chain.ts';
 import { expected } from '../../../../../domain/errors.ts';
 import type { ActorId, WorkId } from '../../../../../domain/ids.ts';
 import { limits } from '../../../../../domain/limits.ts';

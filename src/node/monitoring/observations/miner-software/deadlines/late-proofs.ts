@@ -13,7 +13,7 @@
  */
 import { minerAddress } from '../../../../../codec/chain/address.ts';
 import type { ChallengeView } from '../../../../../core/api.ts';
-import { sectorsToProve } from '../../../../../domain/chain.ts';
+import { sectorsToProve } from '../../../../../domain/chain/chain.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
 import { limits } from '../../../../../domain/limits.ts';
 import type { History } from '../../history/history.ts';

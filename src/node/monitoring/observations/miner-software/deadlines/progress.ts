@@ -18,10 +18,10 @@
  * fee cap below the base fee. From 1013 the finding is stopped, and advises replacing that message.
  */
 import { minerAddress } from '../../../../../codec/chain/address.ts';
-import { type Diagnosis, UNDERPRICED } from '../../../../../domain/alarms.ts';
-import { filText, marketPrice, priceText, roundUp } from '../../../../../domain/fees.ts';
+import { filText, marketPrice, priceText, roundUp } from '../../../../../domain/chain/fees.ts';
+import type { Message } from '../../../../../domain/chain/message.ts';
 import { limits } from '../../../../../domain/limits.ts';
-import type { Message } from '../../../../../domain/message.ts';
+import { type Diagnosis, UNDERPRICED } from '../../../../../domain/monitoring/alarms.ts';
 import type { Challenge } from '../../../../../domain/work.ts';
 import { coarseDuration } from '../../../../../text/format.ts';
 import type { Program } from '../../../../programs/common/program.ts';

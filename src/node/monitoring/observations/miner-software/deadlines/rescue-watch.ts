@@ -13,9 +13,9 @@
  */
 import { z } from 'zod';
 import { minerAddress } from '../../../../../codec/chain/address.ts';
-import type { Facts } from '../../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
-import { type EarlierSetting, wayBack } from '../../../../../domain/rescue.ts';
+import { type EarlierSetting, wayBack } from '../../../../../domain/modes/rescue.ts';
+import type { Facts } from '../../../../../domain/monitoring/alarms.ts';
 import { minerIds } from '../../../../../domain/roster.ts';
 import { countOf } from '../../../../../text/format.ts';
 import type { Needs } from '../../../../base/node-base.ts';

@@ -14,8 +14,8 @@
 import { z } from 'zod';
 import { minerAddress } from '../../../../../codec/chain/address.ts';
 import type { ChallengeView } from '../../../../../core/api.ts';
-import type { Facts } from '../../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
+import type { Facts } from '../../../../../domain/monitoring/alarms.ts';
 import { PROGRAM_KINDS as KINDS } from '../../../../../domain/program-kinds.ts';
 import type { Needs } from '../../../../base/node-base.ts';
 import { PROGRAMS } from '../../../../programs/index.ts';

@@ -14,9 +14,9 @@
 
 import { z } from 'zod';
 import { minerAddress } from '../../../../../codec/chain/address.ts';
-import type { Facts } from '../../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
-import { isSetToSendFirst } from '../../../../../domain/standby.ts';
+import { isSetToSendFirst } from '../../../../../domain/modes/standby.ts';
+import type { Facts } from '../../../../../domain/monitoring/alarms.ts';
 import type { Needs } from '../../../../base/node-base.ts';
 import type { Program } from '../../../../programs/common/program.ts';
 import { MinerNotes, noteType } from '../miner-notes.ts';

@@ -3,9 +3,9 @@
  * every batch that it cannot prove whole. The alarm is `standby-sending`, and lasts until the take-over ends.
  */
 import { minerAddress } from '../../../../../codec/chain/address.ts';
-import type { Facts } from '../../../../../domain/alarms.ts';
-import { PROVING_PERIOD_EPOCHS } from '../../../../../domain/chain-timing.ts';
+import { PROVING_PERIOD_EPOCHS } from '../../../../../domain/chain/chain-timing.ts';
 import { actorId } from '../../../../../domain/ids.ts';
+import type { Facts } from '../../../../../domain/monitoring/alarms.ts';
 import { oldWindowPostOf } from '../old-window-post.ts';
 import { OTHER_SENDERS } from '../other-sender.ts';
 import type { RescueSources } from './rescue-watch.ts';

@@ -14,8 +14,8 @@
  */
 import { z } from 'zod';
 import type { ChainView } from '../../../../../core/api.ts';
-import { setBounded } from '../../../../../domain/bounded-map.ts';
-import type { MinerInfo, TipSetKey } from '../../../../../domain/chain.ts';
+import type { MinerInfo, TipSetKey } from '../../../../../domain/chain/chain.ts';
+import { setBounded } from '../../../../../domain/collections/bounded-map.ts';
 import { expected, isPosterError } from '../../../../../domain/errors.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
 import { limits } from '../../../../../domain/limits.ts';

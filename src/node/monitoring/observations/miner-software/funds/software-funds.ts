@@ -13,11 +13,11 @@
  */
 import { minerAddress } from '../../../../../codec/chain/address.ts';
 import type { ChainView } from '../../../../../core/api.ts';
-import type { Facts } from '../../../../../domain/alarms.ts';
-import type { TipSetKey } from '../../../../../domain/chain.ts';
+import type { TipSetKey } from '../../../../../domain/chain/chain.ts';
 import { expected, isPosterError } from '../../../../../domain/errors.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
 import { limits } from '../../../../../domain/limits.ts';
+import type { Facts } from '../../../../../domain/monitoring/alarms.ts';
 import type { Challenge } from '../../../../../domain/work.ts';
 import type { Needs } from '../../../../base/node-base.ts';
 import type { Accounts, PaymentFault, Program } from '../../../../programs/common/program.ts';

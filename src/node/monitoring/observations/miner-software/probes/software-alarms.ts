@@ -10,9 +10,9 @@
  * `caller-spare`, and the alarm is a warning.
  */
 import { minerAddress } from '../../../../../codec/chain/address.ts';
-import type { Facts } from '../../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
 import { limits } from '../../../../../domain/limits.ts';
+import type { Facts } from '../../../../../domain/monitoring/alarms.ts';
 import { countOf } from '../../../../../text/format.ts';
 import type { MinerSoftware } from '../../../../base/config/resolve/miner-software.ts';
 import { PROGRAMS } from '../../../../programs/index.ts';

@@ -11,7 +11,7 @@
 
 import { minerAddress } from '../../../../../codec/chain/address.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
-import type { SOFTWARE } from '../../../../../domain/path.ts';
+import type { SOFTWARE } from '../../../../../domain/monitoring/path.ts';
 import type { Problem } from '../../../../programs/common/probe-api.ts';
 import type { KnownProgram } from '../../../../programs/common/program.ts';
 import type { ProbedWorker } from './machine-workers.ts';

@@ -6,7 +6,7 @@
  * Example: the record names post-1, which has its WindowPoSt off. It also lists seal-1 and post-2. The result has only
  * post-2, which still runs that task.
  */
-import { setBounded } from '../../../../../domain/bounded-map.ts';
+import { setBounded } from '../../../../../domain/collections/bounded-map.ts';
 import { expected } from '../../../../../domain/errors.ts';
 import { limits } from '../../../../../domain/limits.ts';
 import { parseApiInfo } from '../../../../../io/chain/rpc/endpoint-url.ts';

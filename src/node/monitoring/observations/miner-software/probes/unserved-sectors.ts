@@ -7,7 +7,7 @@
  * Example: the store A has the sectors 1 and 2, and B has a copy of 2. If only A is unserved, the result is sector 1.
  */
 import { Bitfield, unionOf } from '../../../../../domain/bitfield.ts';
-import { type PartitionState, sectorsToProve } from '../../../../../domain/chain.ts';
+import { type PartitionState, sectorsToProve } from '../../../../../domain/chain/chain.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
 import type { Needs } from '../../../../base/node-base.ts';
 import { ownTurn } from '../../../../base/runtime/own-turn.ts';

@@ -6,7 +6,7 @@
  * proven 1 and 2, and skipped 3.
  */
 import { Bitfield } from '../../../../../domain/bitfield.ts';
-import { type PartitionState, sectorsToProve } from '../../../../../domain/chain.ts';
+import { type PartitionState, sectorsToProve } from '../../../../../domain/chain/chain.ts';
 import { deadlineIndex, epoch } from '../../../../../domain/ids.ts';
 import type { Chain } from '../../../../../ports/chain.ts';
 import { readClosedDeadline } from '../../../../proving/chain/closed-deadline.ts';

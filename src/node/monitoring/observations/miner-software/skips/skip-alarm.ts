@@ -12,7 +12,7 @@
  */
 
 import { minerAddress } from '../../../../../codec/chain/address.ts';
-import type { Alarm } from '../../../../../domain/alarms.ts';
+import type { Alarm } from '../../../../../domain/monitoring/alarms.ts';
 import { LAST_RESORT } from '../../../../../text/fix.ts';
 import { countOf } from '../../../../../text/format.ts';
 import { listText } from '../../../../../text/lists.ts';

@@ -16,7 +16,7 @@
  */
 import { Bitfield, unionOf } from '../../../../../domain/bitfield.ts';
 import { type ActorId, epoch } from '../../../../../domain/ids.ts';
-import { sendsNothing, softwareProves } from '../../../../../domain/mode.ts';
+import { sendsNothing, softwareProves } from '../../../../../domain/modes/mode.ts';
 import type { Chain } from '../../../../../ports/chain.ts';
 import type { Needs } from '../../../../base/node-base.ts';
 import type { MemberDirectory } from '../../members/members.ts';

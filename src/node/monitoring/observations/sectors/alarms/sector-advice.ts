@@ -7,8 +7,9 @@
  * Example: sector 7 was last usable on a:/disk1. If a is down, the advice is to start it. If a is up and /disk1 is
  * unavailable, it is to restore the mount. If only the files are gone, it is `sectors repair` or a backup.
  */
-import type { Diagnosis } from '../../../../../domain/alarms.ts';
+
 import { limits } from '../../../../../domain/limits.ts';
+import type { Diagnosis } from '../../../../../domain/monitoring/alarms.ts';
 import { isDenied } from '../../../../../io/native/storage/storage-texts.ts';
 import { permissionAdvice } from '../../../../proving/storage/access-advice.ts';
 import { ioErrorAdvice } from '../../../../proving/storage/path-alarms.ts';

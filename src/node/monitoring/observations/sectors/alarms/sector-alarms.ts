@@ -9,10 +9,10 @@
  * a:/disk1`, puts 64 GiB at risk, explains sector 7, and counts the epochs until the first of their deadlines closes.
  */
 
-import type { Alarm, Diagnosis } from '../../../../../domain/alarms.ts';
 import type { Bitfield } from '../../../../../domain/bitfield.ts';
 import { limits } from '../../../../../domain/limits.ts';
-import { softwareProves } from '../../../../../domain/mode.ts';
+import { softwareProves } from '../../../../../domain/modes/mode.ts';
+import type { Alarm, Diagnosis } from '../../../../../domain/monitoring/alarms.ts';
 import { coarseDuration, countOf, powerText } from '../../../../../text/format.ts';
 import type { Coverage, DeadlineSummary, MinerState, MinerSummary } from '../api.ts';
 import type { Faults } from '../chain/fault-watch.ts';

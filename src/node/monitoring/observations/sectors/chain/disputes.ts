@@ -6,7 +6,7 @@
  * Example: deadline 7 had two disputable proofs just after its close, and has one now. Its partition 1 was active
  * then, and has no active sector now. So the proof of partition 1 was disputed.
  */
-import type { PartitionState, TipSet } from '../../../../../domain/chain.ts';
+import type { PartitionState, TipSet } from '../../../../../domain/chain/chain.ts';
 import { type ActorId, type DeadlineIndex, epoch } from '../../../../../domain/ids.ts';
 import type { Chain } from '../../../../../ports/chain.ts';
 

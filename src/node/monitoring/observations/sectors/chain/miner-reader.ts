@@ -10,10 +10,10 @@
  * six that were read longest ago, so a recovery declared for deadline 30 shows within eight epochs.
  */
 import { Bitfield } from '../../../../../domain/bitfield.ts';
-import { isSamePartitions, type PartitionState, type TipSet } from '../../../../../domain/chain.ts';
+import { isSamePartitions, type PartitionState, type TipSet } from '../../../../../domain/chain/chain.ts';
 import { expected } from '../../../../../domain/errors.ts';
 import { type ActorId, deadlineIndex } from '../../../../../domain/ids.ts';
-import { requireKnownProofType } from '../../../../../domain/proof.ts';
+import { requireKnownProofType } from '../../../../../domain/proofs/proof.ts';
 import type { Chain } from '../../../../../ports/chain.ts';
 import { deadlineAfter } from '../../../../proving/chain/due-deadlines.ts';
 import type { DeadlineTimes, MinerState } from '../api.ts';

@@ -7,7 +7,7 @@
  * lasts until 131, so at epoch 110 the result is 21. If the proofs land at 125, the result is 0 from then on.
  */
 
-import { hasSectorsToProve } from '../../../../../domain/chain.ts';
+import { hasSectorsToProve } from '../../../../../domain/chain/chain.ts';
 import type { DeadlineSectors, MinerState } from '../api.ts';
 
 /** A pause takes at most this share of a deadline, so that checks also run for a miner with sectors in every deadline. */

@@ -10,7 +10,7 @@
  * 1200, it is at risk from 1200.
  */
 import { Bitfield } from '../../../../../domain/bitfield.ts';
-import { setBounded } from '../../../../../domain/bounded-map.ts';
+import { setBounded } from '../../../../../domain/collections/bounded-map.ts';
 import { expected } from '../../../../../domain/errors.ts';
 import { limits } from '../../../../../domain/limits.ts';
 import type { Chain } from '../../../../../ports/chain.ts';

@@ -10,10 +10,10 @@
  */
 
 import { Bitfield } from '../../../../../domain/bitfield.ts';
-import { needsProof, type PartitionState } from '../../../../../domain/chain.ts';
-import { chunksOf } from '../../../../../domain/chunks.ts';
+import { needsProof, type PartitionState } from '../../../../../domain/chain/chain.ts';
+import { chunksOf } from '../../../../../domain/collections/chunks.ts';
+import { inTurns } from '../../../../../domain/collections/turns.ts';
 import { limits } from '../../../../../domain/limits.ts';
-import { inTurns } from '../../../../../domain/turns.ts';
 import type { Clock } from '../../../../../ports/clock.ts';
 import { ownTurn } from '../../../../base/runtime/own-turn.ts';
 import { forEachRun } from '../../../../proving/storage/pages.ts';

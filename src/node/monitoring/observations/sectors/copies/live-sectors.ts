@@ -8,7 +8,7 @@
  * later turn with page 1.
  */
 import { PAGE_SECTORS } from '../../../../../codec/mesh/holdings-page.ts';
-import type { PartitionState } from '../../../../../domain/chain.ts';
+import type { PartitionState } from '../../../../../domain/chain/chain.ts';
 import type { Clock } from '../../../../../ports/clock.ts';
 import { ownTurn } from '../../../../base/runtime/own-turn.ts';
 import { pageOf, pageRange } from '../../../../proving/storage/pages.ts';

@@ -11,7 +11,7 @@
 
 import { PAGE_SECTORS } from '../../../../../codec/mesh/holdings-page.ts';
 import { Bitfield } from '../../../../../domain/bitfield.ts';
-import { sectorsToProve } from '../../../../../domain/chain.ts';
+import { sectorsToProve } from '../../../../../domain/chain/chain.ts';
 import { limits } from '../../../../../domain/limits.ts';
 import type { Clock } from '../../../../../ports/clock.ts';
 import { ownTurn } from '../../../../base/runtime/own-turn.ts';

@@ -10,7 +10,7 @@
 
 import { minerAddress } from '../../../../../codec/chain/address.ts';
 import { Bitfield } from '../../../../../domain/bitfield.ts';
-import type { PartitionState } from '../../../../../domain/chain.ts';
+import type { PartitionState } from '../../../../../domain/chain/chain.ts';
 import { expected, PosterError } from '../../../../../domain/errors.ts';
 import type { ActorId, DeadlineIndex } from '../../../../../domain/ids.ts';
 import { limits } from '../../../../../domain/limits.ts';

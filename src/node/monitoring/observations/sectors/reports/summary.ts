@@ -8,8 +8,8 @@
  */
 
 import { minerAddress } from '../../../../../codec/chain/address.ts';
-import { hasSectorsToProve, SECTOR_SETS } from '../../../../../domain/chain.ts';
-import { ownValue } from '../../../../../domain/own-value.ts';
+import { hasSectorsToProve, SECTOR_SETS } from '../../../../../domain/chain/chain.ts';
+import { ownValue } from '../../../../../domain/collections/own-value.ts';
 import type { Coverage, DeadlineSummary, MinerState, MinerSummary } from '../api.ts';
 import type { CoverageReport } from '../copies/coverage.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PosterError } from '../../../../../../src/domain/errors.ts';
-import { adviceOf } from '../../../../../../src/domain/setup.ts';
+import { adviceOf } from '../../../../../../src/domain/monitoring/setup.ts';
 import { submissionSteps } from '../../../../../../src/node/monitoring/observations/rehearsal/submission.ts';
 
 function setup() {

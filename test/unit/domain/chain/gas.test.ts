@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { proofGas, shapeOf } from '../../../src/domain/gas.ts';
-import { MAX_FEE } from '../../../src/node/setup/discovery/draft.ts';
-import { GAS_TABLE } from '../../support/gas-table.ts';
+import { proofGas, shapeOf } from '../../../../src/domain/chain/gas.ts';
+import { MAX_FEE } from '../../../../src/node/setup/discovery/draft.ts';
+import { GAS_TABLE } from '../../../support/gas-table.ts';
 
 /** The measurements leave out the call to the power actor. */
 const POWER_CALL_GAS = 3_200_000;
@@ -35,7 +35,7 @@ test('at 1 nanoFIL, the limit that `init` writes pays twice for every measured p
 });
 
 test("the manual's prices are those of the model", () => {
-	const manual = readFileSync(new URL('../../../docs/miners.md', import.meta.url), 'utf8');
+	const manual = readFileSync(new URL('../../../../docs/miners.md', import.meta.url), 'utf8');
 	for (const [row, count, days, effect, room] of [
 		['a plain one lands', 1, 1, 'none', 1],
 		['skips 74 sectors lands', 74, 60, 'faults', 1],

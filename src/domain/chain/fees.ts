@@ -7,8 +7,8 @@
  * rising prices.
  */
 
-import { limits } from './limits.ts';
-import type { Step } from './setup.ts';
+import { limits } from '../limits.ts';
+import type { Step } from '../monitoring/setup.ts';
 
 const FIL_DIGITS = 18;
 const ONE_FIL = 10n ** BigInt(FIL_DIGITS);

@@ -5,11 +5,11 @@
  * without a `cause` shows the fact `reason`, and a row without a `fix` shows the fact `advice`.
  */
 
-import { joinFixes, LAST_RESORT } from '../text/fix.ts';
-import { coarseDuration, countOf } from '../text/format.ts';
-import { shellCommand } from '../text/shell.ts';
+import { joinFixes, LAST_RESORT } from '../../text/fix.ts';
+import { coarseDuration, countOf } from '../../text/format.ts';
+import { shellCommand } from '../../text/shell.ts';
+import { UNKNOWN_PROOF_TYPE } from '../proofs/proof.ts';
 import type { Alarm, Code, Diagnosis, Facts } from './alarms.ts';
-import { UNKNOWN_PROOF_TYPE } from './proof.ts';
 import { adviceOf, type Setup, type Step, UNKNOWN_SOFTWARE } from './setup.ts';
 
 /** What a text can name beside the facts. */

@@ -1,5 +1,5 @@
 /** PoSt proof types and their constants. */
-import { PosterError } from './errors.ts';
+import { PosterError } from '../errors.ts';
 
 /**
  * RegisteredPoStProof of go-state-types `abi/sector.go`: winning 0..4, window V1 5..9, window V1_1 10..14, each for

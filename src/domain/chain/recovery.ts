@@ -1,4 +1,4 @@
-import type { ActorId, DeadlineIndex, Epoch, WorkId } from './ids.ts';
+import type { ActorId, DeadlineIndex, Epoch, WorkId } from '../ids.ts';
 
 /** The recovery of one deadline's faulty sectors in one proving period. It may take several messages. */
 export interface RecoveryItem {

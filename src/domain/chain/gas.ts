@@ -6,10 +6,10 @@
  * the tables of gas below, `base` is paid once, and the other fields for each sector, day or tree node.
  */
 
-import { Bitfield } from './bitfield.ts';
+import { Bitfield } from '../bitfield.ts';
+import { limits } from '../limits.ts';
 import type { PartitionState, SectorOnChain } from './chain.ts';
 import { PROVING_PERIOD_EPOCHS } from './chain-timing.ts';
-import { limits } from './limits.ts';
 
 /** Lotus sets a gas limit this far above the gas used. */
 const OVERESTIMATION = 1.25;

@@ -1,5 +1,5 @@
 /** Chain state as a full node reports it. Epochs come from the chain, never from the wall clock. */
-import type { Bitfield } from './bitfield.ts';
+import type { Bitfield } from '../bitfield.ts';
 import {
 	type AttoFil,
 	type CidText,
@@ -9,8 +9,8 @@ import {
 	epoch,
 	type Hex32,
 	type SectorNumber,
-} from './ids.ts';
-import type { PoStProofType } from './proof.ts';
+} from '../ids.ts';
+import type { PoStProofType } from '../proofs/proof.ts';
 
 /** Ordered block CIDs of a tipset. */
 export type TipSetKey = readonly CidText[];

@@ -4,8 +4,8 @@
  *
  * Example: a deadline opens at epoch 100 and closes at 160. By default, the turns begin at 101, at 140, and by 157.
  */
-import { CHAIN_TIMING } from './chain-timing.ts';
-import { limits } from './limits.ts';
+import { CHAIN_TIMING } from '../chain/chain-timing.ts';
+import { limits } from '../limits.ts';
 import { type MinerMode, type OldWindowPost, softwareMaySend } from './mode.ts';
 
 /**

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setBounded } from '../../../src/domain/bounded-map.ts';
+import { setBounded } from '../../../../src/domain/collections/bounded-map.ts';
 
 test('the oldest entry gives way to a new one, and to none that was there already', () => {
 	const map = new Map([

@@ -1,7 +1,7 @@
 /** Chain messages and the calls of the miner actor that this project sends. */
-import type { Bitfield } from './bitfield.ts';
-import type { AttoFil, CidText, DeadlineIndex, Epoch, Hex32, PartitionIndex } from './ids.ts';
-import type { PoStProofType } from './proof.ts';
+import type { Bitfield } from '../bitfield.ts';
+import type { AttoFil, CidText, DeadlineIndex, Epoch, Hex32, PartitionIndex } from '../ids.ts';
+import type { PoStProofType } from '../proofs/proof.ts';
 
 /** An unsigned message, addresses in text form. */
 export interface Message {

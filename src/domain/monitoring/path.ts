@@ -8,7 +8,7 @@
  *
  * In the names of components, "caller" means the miner software.
  */
-import type { Role } from './roster.ts';
+import type { Role } from '../roster.ts';
 
 export type Component =
 	| (typeof CHAIN)[number]

@@ -4,7 +4,7 @@
  *
  * Example: the step `peers` becomes `lotus net peers` for Lotus, and `venus swarm peers` for Venus.
  */
-import { shellCommand } from '../text/shell.ts';
+import { shellCommand } from '../../text/shell.ts';
 
 export const FULL_NODE_PROGRAMS = ['lotus', 'venus', 'forest'] as const;
 export type FullNodeProgram = (typeof FULL_NODE_PROGRAMS)[number];

@@ -3,8 +3,9 @@
  * the proofs. The way back restores the earlier mode. This file words the commands for both, so that notifications,
  * `status`, the dashboard and `doctor` give the same advice.
  */
+
+import { type FullNodeProgram, tokenCommand } from '../monitoring/setup.ts';
 import type { MinerMode } from './mode.ts';
-import { type FullNodeProgram, tokenCommand } from './setup.ts';
 
 /** What the mesh has for a deadline that the miner software will miss. */
 export interface RescueState {
