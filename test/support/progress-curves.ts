@@ -5,6 +5,7 @@
  * `cpu-0.17` has the shares that the FFTs and the query h took in the benchmarks of that release. `cpu` was recorded
  * in CPU time from a proof of 78 sectors of 32 GiB with the IFMA arithmetic. `gpu-host` is the `curve` that
  * `npm run bench -- gpu-host` prints for a full partition, on two cores and with a stand-in for the card.
+ * native/post-prover/tests/progress.rs fails if the prover's reports change, and so asks for new recordings.
  */
 import { readFileSync } from 'node:fs';
 
