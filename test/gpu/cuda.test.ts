@@ -43,14 +43,13 @@ test('a device fault fails the self-test', async (t) => {
 });
 
 test('the self-test gets equal proofs from all engines', async () => {
-	const { ownMs, sppark } = await gpu.selfTest();
-	assert.deepEqual(sppark, { ms: sppark.ms, selected: sppark.ms < ownMs });
+	const { sppark } = await gpu.selfTest();
+	assert.deepEqual(Object.keys(sppark), ['ms']);
 });
 
 test('the self-test passes on bellperson’s kernels, and rejects sppark’s if they are wrong', async (t) => {
 	t.after(gpu.set('dry'));
 	const { sppark } = await gpu.selfTest();
-	assert.equal(sppark.selected, false);
 	assert.match(sppark.error, /differ/);
 });
 

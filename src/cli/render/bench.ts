@@ -51,7 +51,7 @@ export function renderCardCheck(check: CardCheck): string {
 function spparkVerdict(sppark: SelfTestResult['sppark']): string {
 	if (sppark === undefined) return '';
 	if ('error' in sppark) return `\nsppark's kernels failed: ${sppark.error}`;
-	return `\nsppark's kernels passed in ${duration(sppark.ms)}${sppark.selected ? ", faster than bellperson's" : ", but bellperson's are faster"}.`;
+	return `\nsppark's kernels passed in ${duration(sppark.ms)}.`;
 }
 
 function engineTable(engines: readonly EngineResult[]): string {

@@ -93,9 +93,9 @@ pub fn run(words: &[String]) -> Result<(), Failure> {
         return Ok(());
     }
     let sppark = match prove(Some(KernelSet::Sppark)) {
-        Ok((proof, ms)) if proof == stock => json!({"selected": ms < own_ms, "ms": ms}),
-        Ok(_) => json!({"selected": false, "error": "its proof differs from that of bellperson"}),
-        Err(error) => json!({"selected": false, "error": error.reason}),
+        Ok((proof, ms)) if proof == stock => json!({"ms": ms}),
+        Ok(_) => json!({"error": "its proof differs from that of bellperson"}),
+        Err(error) => json!({"error": error.reason}),
     };
     print(&json!({ "sppark": sppark }));
     Ok(())
