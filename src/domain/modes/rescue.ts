@@ -45,7 +45,7 @@ export function rescueAdvice(miners: string, state: RescueState): string {
 	const run = `run \`${rescueCommand(miners, state)}\` on ${place}.${borrowing}`;
 	if (proofs === undefined) return `To let the mesh send the next proofs, ${run}`;
 	if (state.isLate)
-		return `The mesh cannot finish every proof before the close. To save what it can, and the next deadlines, ${run}`;
+		return `A rescue is too late for some proofs of the open deadline. To save what it can, and the next deadlines, ${run}`;
 	const { ready, due } = proofs;
 	const all = due === 1 ? 'the proof' : `the ${due} proofs`;
 	const them = due === 1 ? 'it' : 'them';

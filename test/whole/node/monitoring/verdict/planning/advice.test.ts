@@ -115,6 +115,6 @@ test('a rescue that comes too late for the open deadline says so', LONG, async (
 	world.callers[0].kill();
 	await world.runTo(open + 3);
 	const [{ rescue }] = (await node.get('/verdicts')).verdicts;
-	assert.match(rescue.advice, /^The mesh cannot finish every proof before the close/);
+	assert.match(rescue.advice, /^A rescue is too late for some proofs of the open deadline/);
 	await run(node, rescue.command.replace('poster-node ', ''));
 });
