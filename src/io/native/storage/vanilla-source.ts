@@ -1,17 +1,17 @@
 /** Implements `VanillaSource` with `poster-native vanilla`, which indexes and reads the local sectors. */
 
 import { addAbortListener } from 'node:events';
-import { SECTOR_FAILURES, type SectorFailure, type VanillaRequest } from '../../../codec/mesh/vanilla.ts';
+import type { VanillaRequest } from '../../../codec/mesh/vanilla.ts';
 import { chunksOf } from '../../../domain/collections/chunks.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
-import { type ActorId, type SectorNumber, sectorNumber } from '../../../domain/ids.ts';
+import type { ActorId, SectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { proofShape } from '../../../domain/proofs/proof.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Holdings, VanillaResult, VanillaSource } from '../../../ports/vanilla.ts';
-import { frameError, type NativeFrame, numberField, textField } from '../worker/frame.ts';
+import type { NativeFrame } from '../worker/frame.ts';
 import { type NativeChild, stuck } from '../worker/native-child.ts';
 import { encodeSectorList } from '../worker/sector-list.ts';
+import { ChunkResults } from './chunk-results.ts';
 import { ObstacleNotes } from './obstacles.ts';
 import { NO_TABLE, SectorIndex } from './sector-index.ts';
 import { SilenceWatch } from './silence-watch.ts';
@@ -24,7 +24,6 @@ const VANILLA_CHUNK_SECTORS = 32;
  */
 export const VANILLA_SILENCE_MS = 120_000;
 
-const FAILURES: ReadonlySet<string> = new Set(SECTOR_FAILURES);
 /** A worker without incremental scans (sector-index.ts) checks every file each time, so it is asked less often. */
 const FULL_SCAN_PAUSE_MS = 60_000;
 
@@ -95,75 +94,41 @@ export class NativeVanillaSource implements VanillaSource {
 		return this.#child.close();
 	}
 
-	/**
-	 * Runs one job of the worker, which sends a frame for each sector and then `done`. `onFrame` queues the results in
-	 * `generated`, and wakes the loop that yields them.
-	 */
 	async *#generateChunk(request: VanillaRequest, signal: AbortSignal): AsyncGenerator<VanillaResult> {
-		const unanswered = new Set(request.sectors.map((sector) => sector.number));
-		const { vanillaBytes } = proofShape(request.proofType);
-		const generated: VanillaResult[] = [];
-		let done = false;
-		let failure: unknown;
-		/** Stops the watchdog once the worker is done, however slow the consumer is. */
-		let stopSilenceWatch = (): void => undefined;
-		let wake = Promise.withResolvers<void>();
-		const fail = (cause: unknown): void => {
-			failure ??= cause;
-			wake.resolve();
-		};
-		const onFrame = (frame: NativeFrame): void => {
-			this.#silence.recordActivity();
-			if (frame.header['type'] === 'done') {
-				done = true;
-				stopSilenceWatch();
-			} else generated.push(readResult(frame, unanswered, vanillaBytes));
-			wake.resolve();
-		};
+		const results = new ChunkResults(request);
 		try {
-			signal.throwIfAborted();
-			const job = await this.#child.open({ frame: onFrame, lost: fail }, signal);
-			using _ = addAbortListener(signal, () => fail(signal.reason));
-			// Let the worker's exit fail the jobs. If they failed earlier, their retries would reach the same worker.
-			stopSilenceWatch = this.#silence.wait(() => job.kill(stuck(VANILLA_SILENCE_MS)));
-			try {
-				const { proofType, miner, randomness, challenges, sectors } = request;
-				const header = { type: 'open', proofType, minerId: miner, randomness, challenges };
-				job.send(header, encodeSectorList(sectors)).catch(fail);
-				for (;;) {
-					yield* generated.splice(0);
-					if (failure !== undefined) throw failure;
-					if (done && generated.length === 0) break;
-					await wake.promise;
-					wake = Promise.withResolvers<void>();
-				}
-			} finally {
-				stopSilenceWatch();
-				job.close();
-				// A failed write means that the worker has exited.
-				if (!done) job.send({ type: 'cancel' }).catch(() => undefined);
-			}
+			yield* this.#runJob(request, results, signal);
 		} catch (cause) {
 			throw signal.aborted ? signal.reason : unavailable(cause);
 		}
-		if (unanswered.size > 0) throw unavailable(frameError(`no answer for ${unanswered.size} sectors`));
 	}
-}
 
-/** Also removes the sector from `unanswered`. */
-function readResult({ header, body }: NativeFrame, unanswered: Set<SectorNumber>, vanillaBytes: number): VanillaResult {
-	const type = textField(header, 'type');
-	const sector = sectorNumber(numberField(header, 'sector'));
-	if (!unanswered.delete(sector)) throw frameError(`a duplicate or unrequested result for sector ${sector}`);
-	if (type === 'sector') {
-		if (body.length !== vanillaBytes) throw frameError(`a vanilla proof of ${body.length} bytes`);
-		// Copy, because the cache would otherwise keep the whole pipe chunk alive.
-		return { sector, proof: new Uint8Array(body) };
+	/** Runs one job of the worker, and cancels it after a failure or if the consumer stops early. */
+	async *#runJob(request: VanillaRequest, results: ChunkResults, signal: AbortSignal): AsyncGenerator<VanillaResult> {
+		const fail = (cause: unknown): void => results.fail(cause);
+		const onFrame = (frame: NativeFrame): void => {
+			this.#silence.recordActivity();
+			results.receive(frame);
+		};
+		signal.throwIfAborted();
+		const job = await this.#child.open({ frame: onFrame, lost: fail }, signal);
+		using _ = addAbortListener(signal, () => fail(signal.reason));
+		// Let the worker's exit fail the jobs. If they failed earlier, their retries would reach the same worker.
+		const stopSilenceWatch = this.#silence.wait(() => job.kill(stuck(VANILLA_SILENCE_MS)));
+		// A worker that is done owes no response, however slow the consumer is.
+		results.onDone = stopSilenceWatch;
+		try {
+			const { proofType, miner, randomness, challenges, sectors } = request;
+			const header = { type: 'open', proofType, minerId: miner, randomness, challenges };
+			job.send(header, encodeSectorList(sectors)).catch(fail);
+			yield* results.read();
+		} finally {
+			stopSilenceWatch();
+			job.close();
+			// A failed write means that the worker has exited.
+			if (!results.isDone) job.send({ type: 'cancel' }).catch(() => undefined);
+		}
 	}
-	const code = textField(header, 'code');
-	if (type !== 'sector-failed' || !FAILURES.has(code)) throw frameError(`a "${type}" frame with the code "${code}"`);
-	const failure = { sector, failure: code as SectorFailure, detail: textField(header, 'detail') };
-	return header['arriving'] === undefined ? failure : { ...failure, arriving: textField(header, 'arriving') };
 }
 
 function unavailable(cause: unknown): PosterError {

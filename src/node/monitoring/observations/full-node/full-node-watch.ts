@@ -37,16 +37,21 @@ export interface FullNodeOptions {
 	readonly isPublic: boolean;
 }
 
+/** The head's latest change of height. */
+interface Progress {
+	readonly height: number;
+	/** When this node first saw that height. */
+	readonly at: number;
+	/** How long the head must keep it to count as stalled. */
+	readonly minMs: number;
+}
+
 export class FullNodeWatch {
 	readonly head: FullNodeOptions['head'];
 	readonly #clock: Clock;
 	readonly #options: FullNodeOptions;
 	readonly #chain = new SparseChain();
-	/**
-	 * The head's height, when this node first saw it, and which of the two lower bounds applies. Each new height resets
-	 * it.
-	 */
-	#progress: { readonly height: number; readonly at: number; readonly minMs: number } | undefined;
+	#progress: Progress | undefined;
 	/** The first head of the current network version, if this node saw the version change. */
 	#upgradeEpoch: number | undefined;
 	/** The network version, and the head at which it was last read. */
@@ -141,24 +146,30 @@ export class FullNodeWatch {
 
 	/**
 	 * The largest lag by three measures: the time without a new head, the head's timestamp, and the other chain nodes.
-	 * Returns 0 for a lag that null rounds can explain.
+	 * Returns 0 for a lag that null rounds can explain. Call it before you read `#chain`, because it records the head.
 	 */
 	#epochsBehind(): number {
-		const { meshEpoch, epochMs, isPublic } = this.#options;
 		const head = this.head();
 		if (head === undefined) return 0;
+		const { meshEpoch, epochMs, isPublic } = this.#options;
+		const { at, minMs } = this.#recordHead(head);
+		const unchangedMs = this.#clock.now() - at;
+
+		const byProgress = unchangedMs < minMs ? 0 : unchangedMs / epochMs();
+		const byTimestamp = isPublic ? (this.#clock.wallMs() - head.timestamp * 1000) / epochMs() : 0;
+		const byOtherNodes = meshEpoch() - head.height;
+		const behind = Math.floor(Math.max(byProgress, byTimestamp, byOtherNodes));
+		return behind < limits.chainStallEpochs ? 0 : behind;
+	}
+
+	#recordHead(head: TipSet): Progress {
 		const now = this.#clock.now();
-		this.#chain.follow(head, now, epochMs());
+		this.#chain.follow(head, now, this.#options.epochMs());
 		if (this.#progress?.height !== head.height) {
 			const minMs = this.#progress === undefined ? CHAIN_STALL_START_MS : CHAIN_STALL_MIN_MS;
 			this.#progress = { height: head.height, at: now, minMs };
 		}
-		const quietMs = now - this.#progress.at;
-		const stalledMs = quietMs < this.#progress.minMs ? 0 : quietMs;
-		const timestampAgeMs = isPublic ? this.#clock.wallMs() - head.timestamp * 1000 : 0;
-		const ageMs = Math.max(stalledMs, timestampAgeMs);
-		const behind = Math.max(Math.floor(ageMs / epochMs()), meshEpoch() - head.height);
-		return behind < limits.chainStallEpochs ? 0 : behind;
+		return this.#progress;
 	}
 }
 
