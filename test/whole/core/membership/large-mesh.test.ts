@@ -13,12 +13,29 @@ import {
 } from '../../../sim/whole/large-mesh.ts';
 import type { Machine } from '../../../sim/whole/machine.ts';
 import { claimsOf, decisions, epochsOf } from '../../../sim/whole/steps/deadline-steps.ts';
-import { inject, statesOf } from '../../../sim/whole/steps/monitored.ts';
+import { inject, NOTICE_EPOCHS, statesOf } from '../../../sim/whole/steps/monitored.ts';
 import { World } from '../../../sim/whole/world.ts';
 import { MemoryNode } from '../../../support/fakes/memory-mesh.ts';
 import { LONG } from '../../../support/sweep.ts';
 
 const SECOND_MS = 1000;
+
+// CI's only mesh of this size. The faults are in the long test below.
+test('a healthy mesh that is partly connected lands its deadline, and sends no notification', async () => {
+	using world = await World.start(largeLayout(32, 1, 10 * SECOND_MS));
+	await world.untilHealthy();
+	const unconnected = world.machines.filter(
+		(machine) => connectionsOf(world, machine).size < world.machines.length - 1,
+	);
+	assert.ok(unconnected.length > world.machines.length / 2);
+
+	await world.skipTo(epochsOf(DUE).challenge - 2);
+	await world.runTo(epochsOf(DUE).open);
+	assert.deepEqual(await proveDeadline(world), []);
+	await world.epochs(NOTICE_EPOCHS);
+	assert.deepEqual(await statesOf(world), ['safe']);
+	assert.deepEqual(world.notifications, []);
+});
 
 test('a partly connected mesh', LONG, async (t) => {
 	using world = await World.start(largeLayout(32, 1));
