@@ -29,6 +29,8 @@ export class Bitfield {
 
 	// TypeScript 7.0 miscompiles this initializer if a #private method names the class, so those methods use `private`.
 	static readonly empty: Bitfield = new Bitfield([]);
+	/** Lists a set that can only be intersected, such as a member's holdings. Never iterate over it. */
+	static readonly all: Bitfield = new Bitfield([0, Number.MAX_SAFE_INTEGER]);
 
 	/** Accepts numbers in any order, with duplicates. */
 	static of(numbers: Iterable<number>): Bitfield {

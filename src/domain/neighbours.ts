@@ -6,11 +6,6 @@ import type { NodeId } from './ids.ts';
 import { limits } from './limits.ts';
 import type { RosterPeer } from './roster.ts';
 
-/**
- * The name under which a member shares its multiaddrs. Only releases that support large meshes publish them, so they
- * also show that the member expects fewer heartbeats from storage nodes.
- */
-export const ADDRESSES_VALUE = 'addresses';
 /** A member that has lost neighbours gossips with other members, until it has this many peers. */
 export const MIN_GOSSIP_PEERS = 4;
 /** Up to this many members, no interval is stretched. */

@@ -26,7 +26,6 @@ import { P_AUX_BYTES, type PAuxStore } from './p-aux-store.ts';
 
 /** How the worker names the commitment that a sector's files have (docs/development/worker-protocol.md). */
 const FOUND_COMMITMENT = /comm_r ([0-9a-f]{64})/;
-const ALL_SECTORS = Bitfield.ofBounds([0, Number.MAX_SAFE_INTEGER]);
 
 /** Undefined if the read says nothing about the sector. */
 export type Reading =
@@ -97,7 +96,7 @@ export function serveStoredSectors(
 ): void {
 	queries.handle(STORED_SECTORS, async (request, _peer, signal) => {
 		const miner = actorId(request.miner);
-		const held = core.holdingsOf(core.self, miner)?.intersect(ALL_SECTORS) ?? Bitfield.empty;
+		const held = core.holdingsOf(core.self, miner)?.intersect(Bitfield.all) ?? Bitfield.empty;
 		const sectors: CommittedSector[] = [];
 		let proofType: PoStProofType | undefined;
 		for (const number of randomSectors(random, held, limits.rehearsalStoredSectors)) {

@@ -51,8 +51,6 @@ export interface RoleCheckParts extends Needs<'clock' | 'roster' | 'core' | 'que
 	readonly workers: { readonly verifier: Pick<Verifier, 'keys'> };
 }
 
-const ALL_SECTORS = Bitfield.ofRuns([{ start: 0, end: Number.MAX_SAFE_INTEGER }]);
-
 export function serveRoleChecks(parts: RoleCheckParts): void {
 	parts.queries.handle(ROLE_CHECK, async (request, _peer, signal) => {
 		const { core, clock, chain } = parts;
@@ -103,7 +101,7 @@ function unreadable(miner: ActorId, error: Error): Diagnosis {
 }
 
 function holdsSectors({ core }: RoleCheckParts, miner: ActorId): boolean {
-	return (core.holdingsOf(core.self, miner)?.intersect(ALL_SECTORS).size ?? 0) > 0;
+	return (core.holdingsOf(core.self, miner)?.intersect(Bitfield.all).size ?? 0) > 0;
 }
 
 function noSectors(miner: ActorId): Diagnosis {

@@ -14,7 +14,6 @@ import type { Random } from '../../../ports/random.ts';
 
 /** Sectors to try for each miner, so that one damaged sector does not keep the prover cold. */
 const TRIES = 4;
-const ALL_SECTORS = Bitfield.ofBounds([0, Number.MAX_SAFE_INTEGER]);
 const NO_SPOOL: ProofJob['spool'] = { path: '', slotOf: () => 0 };
 
 /** Returns a sector's commitment and WindowPoSt type, or undefined if its files give no valid vanilla proof. */
@@ -84,7 +83,7 @@ export class StoredSamples {
 
 	#held(miner: ActorId): Bitfield {
 		const { core } = this.#ports;
-		return core.holdingsOf(core.self, miner)?.intersect(ALL_SECTORS) ?? Bitfield.empty;
+		return core.holdingsOf(core.self, miner)?.intersect(Bitfield.all) ?? Bitfield.empty;
 	}
 
 	#randomSector(miner: ActorId): SectorNumber | undefined {

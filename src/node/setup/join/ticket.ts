@@ -6,18 +6,18 @@ import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { ROLES } from '../../../domain/roster.ts';
+import { bytes } from '../../base/messaging/bounds.ts';
 
 const PREFIX = 'poster-invite.';
 const DIGEST_BYTES = 16;
 
 export const REINVITE =
 	"On the operator's machine, create a new one: poster-node roster invite --name NAME --roles ROLES";
-export const bytesField = z.custom<Uint8Array>((value) => value instanceof Uint8Array);
 
 const TicketShape = z.object({
 	/** Identifies the invitation. It never becomes the member's key. */
-	guestKey: bytesField,
-	meshKey: bytesField,
+	guestKey: bytes,
+	meshKey: bytes,
 	/** Both are absent until the first rotation. After it, only the operator's id shows which mesh the key belongs to. */
 	keyGeneration: z.int().min(1).optional(),
 	operator: z.string().optional(),
