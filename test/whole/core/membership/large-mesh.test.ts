@@ -24,12 +24,17 @@ const SECOND_MS = 1000;
 test('a healthy mesh that is partly connected lands its deadline, and sends no notification', async () => {
 	using world = await World.start(largeLayout(32, 1, 10 * SECOND_MS));
 	await world.untilHealthy();
-	const unconnected = world.machines.filter(
-		(machine) => connectionsOf(world, machine).size < world.machines.length - 1,
-	);
-	assert.ok(unconnected.length > world.machines.length / 2);
-
 	await world.skipTo(epochsOf(DUE).challenge - 2);
+	await world.runTo(epochsOf(DUE).challenge - 1);
+
+	// Among 32 members, a prover may keep nearly all its idle connections. Close them, as a larger mesh would, so that it
+	// must dial the holders.
+	for (const prover of named(world, 'prover')) {
+		const { peers, neighbours } = world.network.get(prover.id);
+		for (const peer of peers.difference(neighbours)) world.network.unlink(prover.id, peer, 'closed');
+		assert.ok(connectionsOf(world, prover).size <= 6);
+	}
+
 	await world.runTo(epochsOf(DUE).open);
 	assert.deepEqual(await proveDeadline(world), []);
 	await world.epochs(NOTICE_EPOCHS);
