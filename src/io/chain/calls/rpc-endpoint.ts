@@ -158,7 +158,7 @@ export class RpcEndpoint {
 	}
 }
 
-/** Venus gives neither an agent nor a block delay. */
+/** Forest gives its agent from 0.33.4, and no older one follows a public network. Venus gives no agent or block delay. */
 export function programOf(version: unknown): FullNodeProgram {
 	const { Agent, BlockDelay } = (version ?? {}) as Record<string, unknown>;
 	if (Agent === 'forest') return 'forest';

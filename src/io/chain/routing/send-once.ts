@@ -6,7 +6,7 @@
  * That look is too early while the full node still runs a call that we, or a load balancer, have given up. So after a
  * call that hung, we first wait for its end. Lotus and Venus run one push per sender at a time, and refuse a message
  * that has a nonce only when its turn has come (Lotus `node/impl/full/mpool.go`). That refusal shows that the earlier
- * call has ended. Forest refuses at once, so it gives no such proof.
+ * call has ended. Forest does the same from 0.41. An older one refuses at once, so it gives no such proof.
  */
 import { randomUUID } from 'node:crypto';
 import { messageToJson, signedMessageFromJson } from '../../../codec/chain/lotus-json.ts';

@@ -9,6 +9,8 @@ import { isPosterError, type PosterError } from '../../../domain/errors.ts';
  *     Lotus    message execution failed (exit=[ErrIllegalArgument(16)], vm error=[…     `api/api_errors.go`
  *     Venus    message execution failed: exit ErrIllegalArgument(16), reason: …         `pkg/messagepool/gas.go`
  *     Forest   message execution failed: exit code: 16, reason: …                       `src/rpc/methods/gas.rs`
+ *
+ * From 0.36.1, Forest uses the form of Lotus.
  */
 const EXIT = /message execution failed\W+exit(?:=\[| code: | )(?:[A-Za-z]+\()?(\d+)/;
 /** The first frame of the FVM's backtrace has the actor's reason: `00: f01000 (method 5) -- invalid post was submitted (16)`. */
@@ -29,7 +31,7 @@ export function isBeforeOpening(error: unknown, open: number): boolean {
 	return Number(/invalid deadline \d+ at epoch (\d+)/.exec(actorRefusal(error)?.reason ?? '')?.[1]) < open;
 }
 
-/** Forest may give only the exit code. */
+/** Forest up to 0.36.0 may give only the exit code. */
 export function isOutOfGas(error: unknown): boolean {
 	return isPosterError(error, 'chain-rpc') && /out ?of ?gas|exit code: 7,/i.test(error.message);
 }

@@ -11,8 +11,8 @@ import { actorRefusal, isOutOfGas } from './actor-refusal.ts';
 import { INVALID_PARAMS, METHOD_NOT_FOUND } from './json-rpc.ts';
 
 /**
- * Forest's JSON-RPC codes for an invalid, expired or insufficient token, even with HTTP 200. -32600 normally means a
- * malformed request, which this client never sends.
+ * The JSON-RPC codes with which an older Forest refuses a token, even with HTTP 200. Forest 0.38 answers like Lotus.
+ * -32600 normally means a malformed request, which this client never sends.
  */
 const REFUSING_CODES: readonly number[] = [-32600, 401, 403];
 const TOKEN_SOURCES =
