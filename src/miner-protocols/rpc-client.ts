@@ -6,7 +6,6 @@ import { failureOf } from '../internet/connections.ts';
 import { bearer, METHOD_NOT_FOUND, parseRpcMessage, post, rpcCall } from '../io/chain/rpc/json-rpc.ts';
 import { type Http, type Post, type Posted, ResponseTooLarge } from '../ports/http.ts';
 import { safeText } from '../text/safe-text.ts';
-import { isLoopback } from './listen.ts';
 import { MINER_API, type RpcApi } from './miner-api.ts';
 
 export interface RpcTarget {
@@ -17,9 +16,6 @@ export interface RpcTarget {
 }
 
 type Poster = Pick<Http, 'post'>;
-
-/** A connection to one of these addresses stays on the machine that makes it. */
-const WILDCARD_HOSTS = ['0.0.0.0', '[::]'];
 
 export class RpcClient {
 	readonly label: string;
@@ -39,23 +35,6 @@ export class RpcClient {
 	/** A reload can renew the target's token. */
 	get headers(): Readonly<Record<string, string>> {
 		return bearer(this.#target.token);
-	}
-
-	/**
-	 * Converts a URL of the program's index into one for this machine. Undefined if it is no HTTP URL.
-	 *
-	 * A loopback address in the index means the program's machine, and is lotus-miner's default. On any other machine it
-	 * would lead the token to a stranger, so the host of the program's API replaces it.
-	 */
-	indexUrl(text: string): string | undefined {
-		const url = URL.parse(text);
-		if (url === null || !/^https?:$/.test(url.protocol)) return undefined;
-		if (!isLoopback(url.hostname) && !WILDCARD_HOSTS.includes(url.hostname)) return text;
-		const { hostname } = new URL(this.label);
-		const isBesideProgram = isLoopback(hostname) || hostname === this.localAddress;
-		if (isBesideProgram) return text;
-		url.hostname = hostname;
-		return url.href.replace(/\/$/, '');
 	}
 
 	/** A client with the same token, for the machine of the cluster that serves this URL. */

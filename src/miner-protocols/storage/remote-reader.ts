@@ -18,6 +18,7 @@ import type { CheckVerdict, StorageProblem, VanillaResult } from '../../ports/va
 import { safeText } from '../../text/safe-text.ts';
 import { postJson, type RpcClient } from '../rpc-client.ts';
 import { firstProof } from './first-proof.ts';
+import { IndexUrls } from './index-urls.ts';
 import { encodeSector } from './wire.ts';
 
 /** Storage machines whose last failure is remembered, and for how long. They are tried last. */
@@ -35,10 +36,13 @@ export type CheckVanilla = (
 export const SEALED_FILES = 2 | 4;
 export const UPDATE_FILES = 8 | 16;
 
-const SECTOR_LOCATIONS = z.array(z.object({ BaseURLs: z.array(z.string()).nullish() })).nullish();
+const SECTOR_LOCATIONS = z
+	.array(z.object({ ID: z.string().optional(), BaseURLs: z.array(z.string()).nullish() }))
+	.nullish();
 
 export class RemoteReader {
 	readonly #index: RpcClient;
+	readonly #urls: IndexUrls;
 	readonly #check: CheckVanilla;
 	readonly #clock: Clock;
 	/** Machines whose last request got no usable response, by base URL. */
@@ -46,6 +50,7 @@ export class RemoteReader {
 
 	constructor(index: RpcClient, check: CheckVanilla, clock: Clock) {
 		this.#index = index;
+		this.#urls = new IndexUrls(index);
 		this.#check = check;
 		this.#clock = clock;
 	}
@@ -60,13 +65,14 @@ export class RemoteReader {
 	async read(challenge: SectorChallenge, sector: ManifestSector, signal: AbortSignal): Promise<VanillaResult> {
 		const found = await findSector(this.#index, challenge, sector, signal);
 		const listed = found?.flatMap(({ BaseURLs }) => BaseURLs ?? []) ?? [];
-		const urls = [...new Set(listed.flatMap((url) => this.#index.indexUrl(url) ?? []))].sort(
-			(a, b) => Number(this.#down.has(a)) - Number(this.#down.has(b)),
-		);
+		const urls = [...new Set(listed)]
+			.filter((url) => /^https?:$/.test(URL.parse(url)?.protocol ?? ''))
+			.sort((a, b) => Number(this.#down.has(a)) - Number(this.#down.has(b)));
 		const detail = `not in the index of ${this.#index.label}`;
 		const readFromAny = async ([url, ...others]: readonly string[]): Promise<VanillaResult> => {
 			if (url === undefined) return { sector: sector.number, failure: 'missing', detail };
-			const read = this.#readFrom(url, challenge, sector, signal);
+			const store = found?.find(({ BaseURLs }) => BaseURLs?.join() === url)?.ID;
+			const read = this.#readFrom(url, store, challenge, sector, signal);
 			return others.length === 0 ? read : firstProof(this.#clock, challenge, read, () => readFromAny(others));
 		};
 		return readFromAny(urls);
@@ -74,6 +80,7 @@ export class RemoteReader {
 
 	async #readFrom(
 		url: string,
+		store: string | undefined,
 		challenge: SectorChallenge,
 		sector: ManifestSector,
 		signal: AbortSignal,
@@ -97,7 +104,8 @@ export class RemoteReader {
 			const { miner, proofType } = challenge;
 			const json = { Miner: miner, Sector: encodeSector(challenge, sector), ProofType: proofType };
 			const maxBytes = proofShape(proofType).vanillaBytes;
-			const post = { url: `${url}/vanilla/single`, headers: this.#index.headers, json, maxBytes };
+			const target = await raceSignal(this.#urls.resolve(url, store), signal);
+			const post = { url: `${target}/vanilla/single`, headers: this.#index.headers, json, maxBytes };
 			signal.throwIfAborted();
 			// A request that was sent runs to its end or its timeout. If it were cancelled, Lotus would log an error and
 			// read on regardless (`GenerateSingleVanillaProof` in storage/paths/local.go).
@@ -108,7 +116,7 @@ export class RemoteReader {
 			if (failure === 'missing') {
 				// A Curio machine gives the same answer when it cannot reach its database (`AcquireSector` in
 				// lib/paths/local.go). Its own index then fails too. A lotus-worker has no such method.
-				const lookup = await findSector(this.#index.on(url), challenge, sector, signal).catch(expected);
+				const lookup = await findSector(this.#index.on(target), challenge, sector, signal).catch(expected);
 				if (isPosterError(lookup, 'adapter-rpc', 'adapter-unreachable')) return markDown(lookup.message);
 			}
 			this.#down.delete(url);

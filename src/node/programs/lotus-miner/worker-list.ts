@@ -10,6 +10,7 @@
 import { z } from 'zod';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import { postJson, type RpcClient } from '../../../miner-protocols/rpc-client.ts';
+import { IndexUrls } from '../../../miner-protocols/storage/index-urls.ts';
 import type { Http } from '../../../ports/http.ts';
 import { mayReachService } from '../common/listeners.ts';
 import { ProofKind, type Worker, type WorkerList, type WorkerSupport } from '../common/workers.ts';
@@ -78,8 +79,8 @@ function addressOf(text: string): string[] {
 
 /** A worker tells its tasks only to an admin token. It gets ours only if it answers like a worker without one. */
 async function proofsOf(address: string, rpc: RpcClient, signal: AbortSignal): Promise<ProofKind[] | null> {
-	const url = rpc.indexUrl(`http://${address}`);
-	if (url === undefined || (await mayReachService(url))) return null;
+	const url = await new IndexUrls(rpc).resolve(`http://${address}`).catch(expected);
+	if (isPosterError(url) || (await mayReachService(url))) return null;
 	const tasks = await probeWorker(new URL(url).host, rpc.http, signal)
 		.then(() => rpc.on(url).call('TaskTypes', [], z.record(z.string(), z.unknown()), signal))
 		.catch(expected);

@@ -8,29 +8,91 @@ import { ManualClock } from '../../../support/manual-clock.ts';
 const CHALLENGE = { miner: 1000, proofType: 13, randomness: '01'.repeat(32) };
 const SECTOR = { number: 1, commR: '02'.repeat(32), updated: false };
 
-/** Where the machine 192.0.2.1 sends its token for a sector that a lotus-miner on `host` lists at `indexUrl`. */
-async function readsAt(host: string, indexUrl: string): Promise<string[]> {
+const rpcError = (code: number, message: string) => ({ status: 200, error: { code, message } });
+/** What a server answers to a valid token without permissions. */
+const ANSWERS = {
+	worker: rpcError(1, "missing permission to invoke 'Version' (need 'admin')"),
+	'the worker of another miner': { status: 401 },
+	'a web server': { status: 200 },
+	'another JSON-RPC server': rpcError(-32601, "method 'Filecoin.Version' not found"),
+	nothing: undefined,
+};
+
+interface Site {
+	/** What listens on every address except that of the API. */
+	readonly server?: keyof typeof ANSWERS;
+	/** The program's own process has the sector's store. */
+	readonly isOwnStore?: boolean;
+	readonly isCurio?: boolean;
+}
+
+/** A reader on the machine 192.0.2.1, for a program at `api` that lists the sector at `indexUrl`. */
+function readerOf(api: string, indexUrl: string, site: Site) {
 	const reads: string[] = [];
-	const post = async ({ url, json }) => {
-		if (json.method === undefined) reads.push(url);
-		const body = Buffer.from(JSON.stringify({ jsonrpc: '2.0', id: json.id, result: [{ BaseURLs: [indexUrl] }] }));
-		return { status: 200, body, localAddress: '192.0.2.1' };
+	const answer = ({ url, json, headers }) => {
+		const { origin } = new URL(url);
+		const isAdmin = JSON.stringify(headers).includes('Bearer admin');
+		if (isAdmin && (json.method === undefined || origin !== `http://${api}`)) {
+			reads.push(url.replace('/remote/vanilla/single', ''));
+			return { status: 200 };
+		}
+		if (!isAdmin) return ANSWERS[site.server ?? 'worker'];
+		if (json.method === 'Filecoin.StorageLocal') return { status: 200, result: site.isOwnStore ? { a: '/a' } : {} };
+		if (json.method !== 'Filecoin.AuthNew') return { status: 200, result: [{ ID: 'a', BaseURLs: [indexUrl] }] };
+		assert.deepEqual(json.params, [[]]);
+		return site.isCurio ? rpcError(-32601, 'not found') : { status: 200, result: btoa('powerless') };
 	};
-	const rpc = new RpcClient({ ...parseApiInfo(`http://${host}:2345`, 'v0'), token: 'admin' }, { post });
+	const post = async (request) => {
+		const { status, ...fields } = answer(request) ?? assert.fail('connect ECONNREFUSED');
+		const json = JSON.stringify({ jsonrpc: '2.0', id: request.json.id, ...fields });
+		return { status, body: Buffer.from(Object.keys(fields).length > 0 ? json : ''), localAddress: '192.0.2.1' };
+	};
+	const rpc = new RpcClient({ ...parseApiInfo(`http://${api}`, 'v0'), token: 'admin' }, { post });
 	const reader = new RemoteReader(rpc, async () => ({ ok: true }), new ManualClock());
-	await reader.read(CHALLENGE, SECTOR, new AbortController().signal);
-	return reads.map((url) => url.replace('/remote/vanilla/single', ''));
+	return { reads, read: () => reader.read(CHALLENGE, SECTOR, new AbortController().signal) };
+}
+
+/** Where the admin token goes for one read, apart from the calls of the API. */
+async function readsAt(host: string, indexUrl: string, site: Site = {}): Promise<string[]> {
+	const { reads, read } = readerOf(host.includes(':') ? host : `${host}:2345`, indexUrl, site);
+	await read();
+	return reads;
 }
 
 test("a loopback address in the index means lotus-miner's machine", async () => {
 	for (const local of ['127.0.0.1', '127.0.0.2', 'localhost', '[::1]', '[::ffff:127.0.0.1]', '0.0.0.0', '[::]']) {
 		const url = `http://${local}:3456`;
 		assert.deepEqual(await readsAt('192.0.2.2', `${url}/remote`), ['http://192.0.2.2:3456']);
-		for (const here of ['127.0.0.1', '192.0.2.1']) assert.deepEqual(await readsAt(here, `${url}/remote`), [url]);
+		for (const here of ['127.0.0.1', '192.0.2.1'])
+			assert.deepEqual(await readsAt(here, `${url}/remote`), [new URL(url).origin]);
 	}
 });
 
 test('any other HTTP address is used as it is, and the rest is ignored', async () => {
 	assert.deepEqual(await readsAt('192.0.2.2', 'http://192.0.2.3:3456/remote'), ['http://192.0.2.3:3456']);
 	for (const url of ['file:///mnt/store', 'http://', '']) assert.deepEqual(await readsAt('192.0.2.2', url), []);
+});
+
+test('behind a forwarder, a stranger on a loopback port of the index never gets the admin token', async () => {
+	for (const server of Object.keys(ANSWERS).filter((name) => name !== 'worker') as Site['server'][]) {
+		for (const api of ['127.0.0.1:12345', '192.0.2.1:12345', '192.0.2.2:12345']) {
+			const own = await readsAt(api, 'http://127.0.0.1:2345/remote', { server, isOwnStore: true });
+			assert.deepEqual(own, [`http://${api}`], server);
+		}
+		assert.deepEqual(await readsAt('127.0.0.1:2345', 'http://127.0.0.1:3456/remote', { server }), [], server);
+	}
+});
+
+test('a worker that cannot be confirmed is unavailable, and is read once it answers', async () => {
+	const site = { server: 'nothing' as Site['server'] };
+	const { read } = readerOf('127.0.0.1:2345', 'http://127.0.0.1:3456/remote', site);
+	assert.partialDeepStrictEqual(await read(), { failure: 'unavailable' });
+	site.server = 'worker';
+	assert.ok('proof' in (await read()));
+});
+
+test("Curio's own store is read through its API, and its other processes at their addresses", async () => {
+	const at = (isOwnStore: boolean) =>
+		readsAt('127.0.0.1:9', 'http://127.0.0.1:12300/remote', { isCurio: true, isOwnStore });
+	assert.deepEqual([await at(true), await at(false)], [['http://127.0.0.1:9'], ['http://127.0.0.1:12300']]);
 });
