@@ -12,6 +12,7 @@ import { countOf } from '../../../text/format.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { Member } from '../observations/members/members.ts';
 import { findSoftware, type ProvingSoftware } from '../observations/miner-software/find-software.ts';
+import { unconfirmedWorkers } from '../observations/miner-software/probes/machine-workers.ts';
 import type { Part } from '../observations/miner-software/probes/software-faults.ts';
 import type { Check } from './path/checks.ts';
 import { unknown } from './path/evidence.ts';
@@ -49,7 +50,7 @@ export function isCoveredOutage({ situation, miner }: MinerPath, incident: Incid
 	return !(makesSoftwareSkip(incident) && softwareSends(situation, miner) && situation.isMeshSlower(miner));
 }
 
-/** Undefined if each probed part has passed, if an alarm already reports an outage, or after a take-over. */
+/** Undefined if each probed part has passed and no needed worker is unconfirmed, if an alarm already reports an outage, or after a take-over. */
 export function probeDoubt(path: MinerPath): Check | undefined {
 	const { situation, miner } = path;
 	if (!softwareSends(situation, miner) || hasSoftwareOutage(path)) return undefined;
@@ -68,7 +69,8 @@ export function probeDoubt(path: MinerPath): Check | undefined {
 		const advice = 'If this lasts, `poster-node alerts` shows the cause.';
 		return unknown('unconfirmed', `${first.name} has not confirmed that ${what} works.`, advice);
 	}
-	return undefined;
+	const restart = unconfirmedWorkers(softwareOf(path), situation.probedMachines(miner), path.summary);
+	return restart && unknown('state-unread', restart.reason, restart.advice);
 }
 
 /** Standby exists for the day when the miner software dies, and sectors that we read through it vanish with it. */

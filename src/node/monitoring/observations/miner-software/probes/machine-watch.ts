@@ -92,7 +92,10 @@ export class MachineWatch {
 			const before = previousByAddress.get(address) ?? (isUp ? newMachine(address) : undefined);
 			if (before === undefined) return [];
 			const machine = { ...this.#withState(before, isUp), stores, workerFor: proofs ?? [] };
-			return [this.#withDoubt(machine, record, readWallMs)];
+			// One probe can fail by chance, and all fail if our own link is broken.
+			const hasStopped = !isUp && !before.isUp && servers.some((server) => server.problem === undefined);
+			const isNoted = hasStopped && readWallMs !== undefined && proofs?.includes('window');
+			return [this.#withDoubt(isNoted ? { ...machine, stoppedListMs: readWallMs } : machine, record, readWallMs)];
 		};
 		return [...(await Promise.all(servers.map(describeServer))), ...workers.flatMap(describeWorker)];
 	}
@@ -132,14 +135,15 @@ export class MachineWatch {
 		};
 	}
 
-	/** Keeps a worker's `doubtedListMs`. */
+	/** Sets a worker's `doubtedListMs`. A later proof of the program ends that doubt, and `stoppedListMs` too. */
 	#withDoubt(worker: SharedMachine, { miners }: MinerSoftware, readWallMs: number | undefined): SharedMachine {
 		const { core, values } = this.#ports;
-		const { doubtedListMs, ...undoubted } = worker;
+		const { doubtedListMs, stoppedListMs, ...undoubted } = worker;
 		const changedEpoch = worker.failedEpoch ?? Infinity;
 		const hasPaged = !worker.isUp && core.epoch() - changedEpoch >= limits.restartEpochs;
 		if (hasPaged && readWallMs !== undefined) return { ...worker, doubtedListMs: readWallMs };
-		if (doubtedListMs === undefined || !worker.isUp || worker.workerFor?.includes('winning')) return worker;
+		if ((doubtedListMs ?? stoppedListMs) === undefined || !worker.isUp || worker.workerFor?.includes('winning'))
+			return worker;
 		const notes = (miners ?? []).flatMap((miner) => otherSenderNotes(values, miner));
 		return notes.some(({ landedEpoch = -1 }) => landedEpoch > changedEpoch) ? undoubted : worker;
 	}

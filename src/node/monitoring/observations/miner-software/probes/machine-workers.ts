@@ -154,6 +154,30 @@ export function withProbedWorkers(
 	return { ...setup, hasRemoteSectors, window: proversFor('window'), winning: proversFor('winning') };
 }
 
+/**
+ * Says that each WindowPoSt worker on which the program depends has restarted, and has not shown its tasks since. It may
+ * have been started with other flags. Undefined if one is known to work, or none is needed.
+ */
+export function unconfirmedWorkers(
+	{ program, setup, offers }: ProvingSoftware,
+	machines: readonly SoftwareMachine[],
+	sectors: Sectors,
+): Pick<Problem, 'reason' | 'advice'> | undefined {
+	const restarted = machines.filter(({ isUp, stoppedListMs }) => isUp && stoppedListMs !== undefined);
+	if (restarted.length === 0 || offers.length > 0) return undefined;
+	const lacksWorker = (known: Parameters<typeof withProbedWorkers>[1]): boolean =>
+		program.missingWorker?.(withProbedWorkers(setup, known, sectors), 'window') !== undefined;
+	const doubted = machines.map((one) =>
+		restarted.includes(one) ? { ...one, doubtedListMs: one.stoppedListMs ?? -1 } : one,
+	);
+	if (lacksWorker(machines) || !lacksWorker(doubted)) return undefined;
+	const where = listText([...new Set(restarted.map(({ address }) => address))], 'addresses');
+	return {
+		reason: `The ${program.workers?.name} on ${where} has restarted, and nothing shows yet that it still computes WindowPoSt.`,
+		advice: `Run ${READ_WORKERS}. The next proof of ${program.name} also confirms the worker.`,
+	};
+}
+
 /** One sentence for each kind of machine whose failure would raise no alarm. */
 export function unwatchedMachines(
 	{ program, setup }: Pick<ProvingSoftware, 'program' | 'setup'>,

@@ -14,6 +14,7 @@ import {
 	expectNone,
 	layoutOf,
 	SECTORS,
+	statesOf,
 } from '../../../../../../sim/whole/steps/monitored.ts';
 import { json, run } from '../../../../../../sim/whole/steps/operator-steps.ts';
 import { World } from '../../../../../../sim/whole/world.ts';
@@ -132,6 +133,44 @@ test(
 		assert.match((await expectNext(world, 'critical miner-software-down')).text, /has no WindowPoSt worker/);
 	},
 );
+
+/** Restarts the WindowPoSt worker within the time that pages nobody. */
+async function restartBriefly(world: World): Promise<void> {
+	lotusOf(world).part('gpu').kill();
+	await world.epochs(4);
+	lotusOf(world).part('gpu').start();
+	await expectNone(world, 6);
+}
+
+test('after a short restart of the only WindowPoSt worker, "safe" needs a new reading of its tasks', async () => {
+	using world = await start();
+	await restartBriefly(world);
+	assert.deepEqual(await statesOf(world), ['unknown']);
+	assert.match(await statusOf(world), /lotus-worker on gpu.invalid:3456 has restarted.*poster-node doctor/);
+	await runDoctor(world);
+	await expectNone(world, 3);
+	assert.deepEqual(await statesOf(world), ['safe']);
+});
+
+test("without `doctor`, that restart sends a warning, which lotus-miner's next proof ends", LONG, async () => {
+	using world = await start({ startEpoch: open - 360 });
+	await restartBriefly(world);
+	await world.runTo(open - 5);
+	assert.match((await expectNext(world, 'warning verdict-unknown')).text, /gpu.invalid:3456 has restarted/);
+	assert.deepEqual(await faultsAfterDeadline(world), []);
+	await world.until('a safe verdict', async () => (await statesOf(world)).join() === 'safe', 20);
+});
+
+for (const [reason, more] of Object.entries({
+	'another one has kept running': { softwareMachines: [...WORKERS, { name: 'gpu2', proves: 'window' as const }] },
+	'a node with the admin token sees its tasks': { machines: [{ ...ONE, hasProxy: true }, STORE] },
+})) {
+	test(`a restarted WindowPoSt worker leaves the miner safe if ${reason}`, LONG, async () => {
+		using world = await start(more);
+		await restartBriefly(world);
+		await world.until('a safe verdict', async () => (await statesOf(world)).join() === 'safe', 20);
+	});
+}
 
 test('the last of 200 workers with 60 stores each is watched too', LONG, async () => {
 	const others = range(199).map((i) => ({ name: `w${i}`, stores: range(60).map((n) => `/w${i}/${n}`) }));
