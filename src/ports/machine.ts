@@ -4,6 +4,9 @@ export interface NetworkMount {
 	readonly server: string | null;
 }
 
+/** What can keep miner software from a sector that the mesh reads. */
+export type Trait = 'link' | 'no-t_aux';
+
 /** What the operating system knows about this machine and its network. */
 export interface Machine {
 	/** Its host name and its IP addresses, without those of the loopback interface. */
@@ -12,4 +15,6 @@ export interface Machine {
 	lookup(name: string): Promise<readonly string[]>;
 	/** The storage paths whose sectors are on a network mount. It may wait for as long as a mount hangs. */
 	networkMounts(paths: readonly string[]): Promise<ReadonlyMap<string, NetworkMount>>;
+	/** The files with this trait, of the sectors that have no copy without it. A path that hangs is left out. */
+	filesWith(trait: Trait, paths: readonly string[]): Promise<readonly string[]>;
 }

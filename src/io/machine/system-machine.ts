@@ -6,7 +6,8 @@ import { mounts } from '../../mounts/index.ts';
 import { type Mount, type MountTable, mountOf, readMountTable } from '../../mounts/mount-table.ts';
 import type { Machine, NetworkMount } from '../../ports/machine.ts';
 
-export const systemMachine: Machine = {
+/** The native module looks into the storage paths, so it adds `filesWith`. */
+export const systemMachine: Omit<Machine, 'filesWith'> = {
 	addresses,
 	lookup,
 	networkMounts: async (paths) => findNetworkMounts(await readMountTable(), paths),

@@ -8,6 +8,7 @@ import { SOCKETS } from '../../io/chain/lotus-chain.ts';
 import { createLibp2pMesh } from '../../io/libp2p/create-mesh.ts';
 import { patientClock } from '../../io/libp2p/patient-clock.ts';
 import { systemMachine } from '../../io/machine/system-machine.ts';
+import { filesWith } from '../../io/native/storage/probe-storage.ts';
 import { createClock } from '../../io/observe/clock.ts';
 import { createLog, type NodeLog } from '../../io/observe/log.ts';
 import { monitorLoop } from '../../io/observe/loop-delay.ts';
@@ -56,7 +57,7 @@ interface Host {
 
 const HOST: Host = {
 	random: systemRandom,
-	machine: systemMachine,
+	machine: { ...systemMachine, filesWith },
 	http: { ...SOCKETS, fetch: fetchReceiver, listen },
 	monitorLoop,
 };

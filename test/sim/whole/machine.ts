@@ -93,6 +93,8 @@ export class Machine {
 		return this.home.identity.id;
 	}
 
+	/** How often its node has searched the disks for files with a trait. */
+	searches = 0;
 	/** The disks that it mounts over the network, each with the machine that has it. */
 	get mounts(): { readonly server: Machine; readonly disk: Disk }[] {
 		const paths = this.layout.mounts;
@@ -261,6 +263,14 @@ export class Machine {
 			lookup: async (name) => machines.filter(({ host }) => host === name).map(addressOf),
 			networkMounts: async () =>
 				new Map(this.mounts.map(({ server, disk }) => [disk.path, { server: addressOf(server) }])),
+			filesWith: async (trait, paths) => {
+				this.searches++;
+				return this.readableDisks
+					.filter(({ path, outage }) => paths.includes(path) && outage === undefined)
+					.flatMap(({ path, traits }) =>
+						[...traits].flatMap(([name, has]) => (has === trait ? `${path}/cache/${name}` : [])),
+					);
+			},
 		};
 	}
 

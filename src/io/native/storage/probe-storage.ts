@@ -11,6 +11,7 @@ import { createInterface } from 'node:readline';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { detachments } from '../../../mounts/index.ts';
+import type { Machine } from '../../../ports/machine.ts';
 import type { ProbeAnswer, ProbeRequest, Probes } from './storage-probes.ts';
 
 /** Timeout of the process that looks at the paths. */
@@ -80,6 +81,10 @@ export async function probeStorage<Name extends keyof Probes>(
 		child.unref();
 	}
 }
+
+/** See `Machine.filesWith`. It can take long, because it may look into every cache folder. */
+export const filesWith: Machine['filesWith'] = (trait, paths) =>
+	probeStorage('withTrait', [paths, trait], PATH_PROBE_PROCESS_MS - limits.pathProbeMs);
 
 /** The paths that exist. One that hangs counts, because only a mounted path can hang. */
 export async function existingPaths(paths: readonly string[]): Promise<string[]> {

@@ -2,10 +2,12 @@
  * The program that `probeStorage` runs: it reads one request from stdin, looks at storage paths and prints the answer.
  * Each path has its own timeout. It imports none of the project's code, so that it starts quickly.
  */
-import { open, opendir, readdir, readFile, readlink, realpath, stat } from 'node:fs/promises';
-import { dirname, join, matchesGlob, resolve, sep } from 'node:path';
+import type { Dirent } from 'node:fs';
+import { access, open, opendir, readdir, readFile, readlink, realpath, stat } from 'node:fs/promises';
+import { basename, dirname, join, matchesGlob, resolve, sep } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Trait } from '../../../ports/machine.ts';
 
 export interface ProbeRequest {
 	readonly name: keyof Probes;
@@ -31,9 +33,6 @@ export interface Listing {
 	readonly entries: readonly string[];
 	readonly failure: Failure | null;
 }
-
-/** What can keep miner software from a sector that the mesh reads. */
-export type Trait = 'link' | 'no-t_aux';
 
 interface Trace {
 	readonly target: string;
@@ -102,20 +101,12 @@ const PROBES = {
 			}),
 		),
 
-	/** For each path, the sector files with this trait, such as `cache/s-t01000-7`. Half of the timeout ends the search. */
-	withTrait: (paths: readonly string[], trait: Trait) =>
-		probeEach(paths, async (path) => {
-			const until = performance.now() + request.timeoutMs / 2;
-			const found: string[] = [];
-			for (const kind of DIRECTORIES.filter((name) => trait === 'link' || name === 'cache')) {
-				for (const entry of await readdir(join(path, kind), { withFileTypes: true }).catch(() => [])) {
-					if (!/^s-[ft]0\d+-\d+$/.test(entry.name) || performance.now() > until) continue;
-					const name = join(kind, entry.name);
-					if (trait === 'link' ? entry.isSymbolicLink() : await lacksTAux(join(path, name))) found.push(name);
-				}
-			}
-			return found;
-		}),
+	/** The files with this trait, of the sectors that have no copy without it. */
+	async withTrait(paths: readonly string[], trait: Trait): Promise<string[]> {
+		const plain = new Set<string>();
+		const found = await probeEach(paths, (path) => findTrait(path, trait, plain));
+		return found.flatMap((files) => files ?? []).filter((file) => !plain.has(basename(file)));
+	},
 
 	/** For each path, the name and size of one replica per miner, among the first `maxEntries` entries. */
 	sample: (paths: readonly string[], maxEntries: number) =>
@@ -163,8 +154,51 @@ function exists(path: string): Promise<boolean> {
 	);
 }
 
-async function lacksTAux(cache: string): Promise<boolean> {
-	return !(await exists(join(cache, 't_aux'))) && exists(join(cache, 'p_aux'));
+/**
+ * Returns the files with the trait, and adds the names of the path's other sectors to `plain`. After half of the timeout,
+ * the remaining sectors count as plain.
+ */
+async function findTrait(path: string, trait: Trait, plain: Set<string>): Promise<string[]> {
+	const until = performance.now() + request.timeoutMs / 2;
+	const list = async (kind: string): Promise<Map<string, Dirent>> => {
+		const entries = await readdir(join(path, kind), { withFileTypes: true }).catch(() => []);
+		return new Map(entries.map((entry) => [entry.name, entry]));
+	};
+	const [sealed, cache] = [await list('sealed'), await list('cache')];
+	const [update, updateCache] = [await list('update'), await list('update-cache')];
+	const hasTrait = trait === 'link' ? isLinkOutOfStores : lacksTAux;
+	const found: string[] = [];
+	// A Snap sector is proven from its updated files alone.
+	for (const [name, replica] of new Map([...sealed, ...update])) {
+		const folder = (update.has(name) ? updateCache : cache).get(name);
+		const entries = folder === undefined ? [replica] : [replica, folder];
+		const before = found.length;
+		for (const entry of entries)
+			if (performance.now() < until && (await hasTrait(entry))) found.push(join(entry.parentPath, name));
+		if (found.length === before) plain.add(name);
+	}
+	return found;
+}
+
+/**
+ * A link does no harm if it leads to the same sector in another store, because the software finds it there. Nor does it
+ * in a folder that is no store, which the software cannot have attached.
+ */
+async function isLinkOutOfStores(entry: Dirent): Promise<boolean> {
+	if (!entry.isSymbolicLink()) return false;
+	const isInStore = (file: string): Promise<boolean> => exists(join(file, '../../sectorstore.json'));
+	const link = join(entry.parentPath, entry.name);
+	const target = await realpath(link).catch(() => undefined);
+	if (target === undefined || !(await isInStore(link))) return false;
+	return basename(target) !== entry.name || !(await isInStore(target));
+}
+
+/** A file that we only fail to look at may be there. */
+async function lacksTAux(entry: Dirent): Promise<boolean> {
+	if (!entry.parentPath.endsWith('cache')) return false;
+	const cache = join(entry.parentPath, entry.name);
+	const { failure } = await collectListing(() => access(join(cache, 't_aux')));
+	return failure?.code === 'ENOENT' && exists(join(cache, 'p_aux'));
 }
 
 /** Resolves the parent directory first, and then the last part of the path. It follows at most `links` nested links. */

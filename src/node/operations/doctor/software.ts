@@ -4,7 +4,6 @@
  * shows one to paste.
  */
 
-import { join } from 'node:path';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -87,15 +86,14 @@ async function checkEntry(record: Entry, http: Pick<Http, 'post'>, epoch: Promis
 	return findings.length > 0 ? findings : [ok(`${name} and its full node answer for ${subject}`)];
 }
 
-/** The miner may be taken over, or its software may be older, so these files only warn. */
+/** The alarm comes only when the software will skip a due sector. This also warns before an upgrade or a recovery. */
 async function checkIgnoredFiles(config: Config): Promise<Finding[]> {
 	const paths = config.storage?.paths ?? [];
 	const programs = new Set(minerSoftwareOf(config).map(({ program }) => PROGRAMS[program]));
 	const checks = [...programs]
 		.flatMap(({ ignores }) => ignores ?? [])
 		.map(async ({ trait, reason, advice }) => {
-			const found = await probeStorage('withTrait', [paths, trait]);
-			const files = paths.flatMap((path, index) => found[index]?.map((name) => join(path, name)) ?? []);
+			const files = await probeStorage('withTrait', [paths, trait]);
 			return files.length === 0 ? [] : warn(`${reason}: ${listText(files, 'files')}`, advice);
 		});
 	return (await Promise.all(checks)).flat();

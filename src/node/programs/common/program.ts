@@ -11,7 +11,7 @@ import type { ActorId } from '../../../domain/ids.ts';
 import type { Diagnosis } from '../../../domain/monitoring/alarms.ts';
 import type { PathList, SoftwareTexts } from '../../../domain/monitoring/setup.ts';
 import type { Challenge } from '../../../domain/work.ts';
-import type { Trait } from '../../../io/native/storage/storage-probes.ts';
+import type { Trait } from '../../../ports/machine.ts';
 import type { SharedValues } from '../../base/messaging/shared-values.ts';
 import type { ProgramAdapter } from './adapter.ts';
 import type { Discovery } from './discovery.ts';
@@ -87,7 +87,7 @@ export interface Program {
 	readonly replaceAdvice?: string;
 	/** What makes it find the sectors that were moved between its stores. Absent if the mesh cannot read its index. */
 	readonly redeclaring?: string;
-	/** The sector files that it ignores although the mesh reads them. */
+	/** The sector files that it ignores although the mesh reads them; see ignored-sectors.ts. */
 	readonly ignores?: { readonly trait: Trait } & Pick<Diagnosis, 'reason' | 'advice'>;
 	/** What makes it request these partitions again. */
 	requestAgain?(challenge: Challenge, partitions: readonly number[]): string;

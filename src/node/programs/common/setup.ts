@@ -76,7 +76,10 @@ const SharedSetup = z.object({
 	/** Whether it may fall back to the miner's worker address for a proof. `usesOwner` says the same of the owner. */
 	usesWorker: z.boolean(),
 	usesOwner: z.boolean().exactOptional(),
-	/** The sectors that the mesh's storage has, and that its index lacks or has in another store. They need not be live. */
+	/**
+	 * The sectors that the mesh's storage has, and that its index lacks or has in another store, or whose files it ignores.
+	 * They need not be live.
+	 */
 	unindexed: bitfield(Number.MAX_SAFE_INTEGER),
 	/** The ids of the program's stores that really hold those sectors. */
 	undeclared: z.array(z.string()).exactOptional(),

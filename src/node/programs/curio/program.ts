@@ -22,6 +22,7 @@ import { publishSetup, recordsByMiner, type SetupPorts } from '../common/setup.t
 import { adapter } from './adapter/open.ts';
 import { discovery } from './discovery/index.ts';
 import { listMachines } from './hosts.ts';
+import { ignoredLinks, watchLinkSupport } from './links.ts';
 import { createdSenders, shareCreatedSenders } from './mesh-senders.ts';
 import { probeCurio } from './probe.ts';
 import { senderSteps } from './sender-steps.ts';
@@ -60,11 +61,11 @@ export const curio: KnownProgram = {
 	suppliesVanilla: 'always',
 	partitionsPerMessage: 1,
 	paymentFault,
-	// `declareableSectorEntry` in lib/paths/local.go. Only an admin token would tell us the version.
 	ignores: {
 		trait: 'link',
 		reason: 'From v1.29, Curio skips a sector whose file or cache folder is a symbolic link',
-		advice: 'Move those files into the store, or attach the path that holds them to Curio.',
+		advice:
+			'Move those files into the store, or attach the path that holds them to Curio. Then update its index (docs/programs.md#after-you-move-sectors).',
 	},
 	feeSetting: 'Fees.MaxWindowPoStGasFee (and its copy, max_fee_fil in [[miner_software]] or [curio])',
 	takeOverAdvice: 'Once all its miners are active, set EnableWindowPost = false in every layer, and restart Curio.',
@@ -122,11 +123,12 @@ function paymentFault(payment: Payment): PaymentFault | null {
 	return warnIfSettingsUnknown(curio, payment, { reason, ...funding(payer, funds) });
 }
 
-/** Publishes the settings that `init` has copied from Curio's layers into the record. */
+/** Publishes the settings that `init` has copied from Curio's layers into the record, and the sectors that Curio ignores. */
 function shareSetups(ports: SetupPorts): void {
 	const { settings, tasks, values } = ports;
 	settings.follow(['curio.max_fee_fil', 'curio.maximize_fee_cap', 'curio.addresses']);
 	shareCreatedSenders(ports);
+	watchLinkSupport(ports);
 	tasks.every('curio-setup', limits.healthPollMaxMs, () => {
 		for (const [miner, { maxFeeFil, maximizeFeeCap, addresses = [] }] of recordsByMiner(ports, 'curio')) {
 			// A later entry replaces an earlier one (lib/multictladdr/address.go:79).
@@ -137,6 +139,7 @@ function shareSetups(ports: SetupPorts): void {
 				reserved: [...(entry?.reserved ?? []), ...createdSenders(values, miner)],
 				usesWorker: !entry?.disableWorkerFallback,
 				usesOwner: !entry?.disableOwnerFallback,
+				unindexed: ignoredLinks(ports, miner),
 			});
 		}
 	});

@@ -10,11 +10,16 @@ import type { AskMachine } from '../common/probe-api.ts';
 
 const CAPACITY = /^curio_stor_capacity_bytes\{(.*)\}/gm;
 
-export const readStores: AskMachine<string[] | null> = async (target, http, signal) => {
+export const readMetrics: AskMachine<string | null> = async (target, http, signal) => {
 	const url = new URL('/debug/metrics', target.href).href;
 	const { status, body } = await postJson({ url, method: 'GET', headers: {} }, signal, http);
-	if (status !== 200) return null;
-	return [...body.toString().matchAll(CAPACITY)].flatMap(([, labels = '']) => {
+	return status === 200 ? body.toString() : null;
+};
+
+export const readStores: AskMachine<string[] | null> = async (target, http, signal) => {
+	const metrics = await readMetrics(target, http, signal);
+	if (metrics === null) return null;
+	return [...metrics.matchAll(CAPACITY)].flatMap(([, labels = '']) => {
 		// A sector leaves such a store when it is finalized. A read-only store has neither flag.
 		const isOnlyForSealing = labels.includes('can_seal="true"') && labels.includes('can_store="false"');
 		const id = /\bid="([^"]*)"/.exec(labels)?.[1];

@@ -61,7 +61,8 @@ export const damocles: KnownProgram = {
 	ignores: {
 		trait: 'no-t_aux',
 		reason: 'Damocles skips a sector whose cache folder lacks t_aux',
-		advice: 'Restore that file from a backup. Until then, only the mesh can prove those sectors.',
+		advice:
+			'Restore that file from a backup, or copy it from another sector of the miner. Until then, only the mesh can prove those sectors.',
 	},
 	feeSetting: 'GasFeeCap under [Miners.PoSt]',
 	// poster/poster.go:216

@@ -20,6 +20,7 @@ import { mounts } from '../../../mounts/index.ts';
 import type { MinerSoftware } from '../../base/config/resolve/miner-software.ts';
 import { rpcTargets } from '../../base/config/resolve/software-targets.ts';
 import { readNamedFile } from '../../base/home/files.ts';
+import { ignoredSectors } from '../common/ignored-sectors.ts';
 import {
 	type ProgramSetup,
 	publishSetup,
@@ -64,9 +65,13 @@ export function shareDamoclesSetups(ports: SetupPorts): void {
 		readings = new Map();
 		const setups = new Map<ActorId, { readonly setup: Partial<ProgramSetup>; readonly api: MinerSoftware['api'] }>();
 		for (const [miner, { configFile, miners, api }] of recordsByMiner(ports, 'damocles')) {
-			if (configFile === undefined) continue;
 			const isImplied = miners === null;
-			if (isImplied && mayHaveOldCopy(ports)) continue;
+			if (configFile === undefined || (isImplied && mayHaveOldCopy(ports))) {
+				// Without the file, this node can still report the ignored sectors, and their repair.
+				const { unindexed } = setupsIn(ports.values)('damocles', miner);
+				if (unindexed.size + ignoredSectors(ports, miner).size > 0) setups.set(miner, { setup: {}, api });
+				continue;
+			}
 			const reading = readings.get(configFile) ?? (await readConfig(ports, configFile, before.get(configFile)));
 			readings.set(configFile, reading);
 			const { config, ...unread } = reading;
@@ -83,6 +88,7 @@ export function shareDamoclesSetups(ports: SetupPorts): void {
 			const awaitsRestart = setup.isOff ? (isEnabled ?? last.awaitsRestart) : undefined;
 			publishSetup(ports.values, 'damocles', miner, {
 				...setup,
+				unindexed: ignoredSectors(ports, miner),
 				...(awaitsRestart !== undefined && { awaitsRestart }),
 				...(isStillOff && { isOff: true, awaitsRestart: true }),
 			});

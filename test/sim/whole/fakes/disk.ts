@@ -8,6 +8,7 @@ import { hex32 } from '../../../../src/domain/ids.ts';
 import { proofShape } from '../../../../src/domain/proofs/proof.ts';
 import { withCause } from '../../../../src/io/native/storage/storage-texts.ts';
 import type { Clock } from '../../../../src/ports/clock.ts';
+import type { Trait } from '../../../../src/ports/machine.ts';
 import type {
 	Holdings,
 	ReadFailure,
@@ -46,6 +47,8 @@ export class Disk {
 	/** The id in its sectorstore.json, or null without that file. */
 	id: string | null;
 	readMs = READ_MS;
+	/** The sectors whose files have a trait, such as being symbolic links, by their name. */
+	readonly traits = new Map<string, Trait>();
 	/** Counts the changes of the files. */
 	version = 0;
 	#outage: Outage | undefined;

@@ -100,7 +100,9 @@ export class Curio extends Caller {
 	}
 
 	/** It asks the machines of the stores that its index names (lib/paths/remote_prove.go:108). */
-	protected looksIn({ path }: Disk, miner: number, sector: number): boolean {
+	protected looksIn({ path, traits }: Disk, miner: number, sector: number): boolean {
+		// `declareableSectorEntry` in lib/paths/local.go of v1.29.0.
+		if (traits.get(`s-t0${miner}-${sector}`) === 'link' && this.machines[0].version[1] >= 29) return false;
 		return this.machines.some((machine) => machine.serves(path)) && this.index.sectors(miner, path).includes(sector);
 	}
 

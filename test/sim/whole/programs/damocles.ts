@@ -81,7 +81,9 @@ export abstract class Damocles extends Caller {
 	}
 
 	/** Its index names one store (impl/sectors/tracker.go:120-128). Here the copies of a layout count as one replicated store. */
-	protected looksIn({ path }: Disk, miner: number, sector: number): boolean {
+	protected looksIn({ path, traits }: Disk, miner: number, sector: number): boolean {
+		// `CachedFilesForSectorSize` in modules/util/util.go.
+		if (traits.get(`s-t0${miner}-${sector}`) === 'no-t_aux') return false;
 		return this.index.sectors(miner, path).includes(sector);
 	}
 

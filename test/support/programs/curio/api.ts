@@ -22,6 +22,7 @@ export abstract class CurioApi {
 	readonly requests: { readonly name: string; readonly allow: readonly string[] | undefined }[] = [];
 	/** A cordoned machine takes no new task (harmony/harmonytask/harmonytask.go:455). */
 	isCordoned = false;
+	version = [1, 28, 4];
 	/** `[[Addresses]]` in its layers. */
 	miners: readonly number[];
 	abstract readonly tasks: readonly string[];
@@ -72,7 +73,9 @@ export abstract class CurioApi {
 	}
 
 	#metrics(): Reply {
-		return { status: 200, body: this.reportedStores().map(storeMetric).join('') };
+		// harmony/harmonytask/metrics.go:123
+		const uptime = `curio_harmonytask_uptime{version="${this.version.join('.')}+mainnet+git_656c7cf"} 10\n`;
+		return { status: 200, body: uptime + this.reportedStores().map(storeMetric).join('') };
 	}
 
 	/** Returns the token's permissions, or undefined if the cluster's secret did not sign it. */
@@ -91,7 +94,7 @@ export abstract class CurioApi {
 		const { database } = this;
 		const methods = {
 			Info: () => this.#info(),
-			Version: () => [1, 28, 4],
+			Version: () => this.version,
 			StorageList: () => database.storageList(),
 			StorageInfo: (id: string) => database.storageInfo(id),
 			StorageFindSector: (sector: SectorId, types: number, _size, _allowFetch) => database.findSector(sector, types),

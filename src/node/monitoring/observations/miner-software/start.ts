@@ -10,23 +10,30 @@ import { sendsNothing, softwareProves } from '../../../../domain/modes/mode.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import { servedMinerIds } from '../../../base/config/served-miners.ts';
 import type { Needs } from '../../../base/node-base.ts';
-import type { SetupPorts } from '../../../programs/common/setup.ts';
+import { type SearchPorts, shareIgnoredSectors } from '../../../programs/common/ignored-sectors.ts';
+import { type SetupPorts, setupsIn } from '../../../programs/common/setup.ts';
 import { PROGRAMS } from '../../../programs/index.ts';
 import type { ChainFollower } from '../../../proving/chain/follower.ts';
 import { DeadlineWatch, type SoftwareSources } from './deadlines/deadline-watch.ts';
+import { findSoftware } from './find-software.ts';
 import { SoftwareFunds } from './funds/software-funds.ts';
 import { RecoveryWatch } from './recovery-watch.ts';
 import { addPostedSkips } from './skips/posted-skips.ts';
 
 /** `chain` is undefined without a full node. Returns `DeadlineWatch.explain`. */
 export function watchMinerSoftware(
-	node: Needs<'home' | 'settings' | 'clock' | 'log' | 'http' | 'roster' | 'core' | 'tasks' | 'values' | 'alarms'>,
+	node: Needs<'home' | 'settings' | 'clock' | 'log' | 'http' | 'roster' | 'core' | 'tasks' | 'values' | 'alarms'> &
+		SearchPorts,
 	observers: Pick<SoftwareSources, 'members' | 'history' | 'health' | 'interruptions'> &
 		Pick<SetupPorts, 'health' | 'adapters'>,
 	chain: { readonly client: Chain; readonly follower: ChainFollower } | undefined,
 ): DeadlineWatch['explain'] {
 	const { core, roster, tasks } = node;
 	for (const program of Object.values(PROGRAMS)) program.shareSetups?.({ ...node, ...observers });
+	if (node.settings.current.storage !== undefined) {
+		const setups = setupsIn(node.values);
+		shareIgnoredSectors(node, (miner) => findSoftware(observers.members.list(), setups, miner).program.ignores?.trait);
+	}
 	if (chain === undefined) return () => undefined;
 	const sources = { ...node, ...observers, chain: chain.client };
 	const watch = new DeadlineWatch(sources);

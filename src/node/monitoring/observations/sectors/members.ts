@@ -1,6 +1,7 @@
 /** What the sector watch needs to know about the mesh and the miner software. start.ts implements it. */
 import type { Bitfield } from '../../../../domain/bitfield.ts';
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
+import type { Diagnosis } from '../../../../domain/monitoring/alarms.ts';
 import type { Machines } from '../members/machines.ts';
 
 /** Where the miner software's view of the storage differs from ours. See unindexed.ts. */
@@ -9,6 +10,8 @@ export interface Unindexed {
 	readonly sectors: Bitfield;
 	/** The ids of the software's own stores that hold some of those sectors, and the advice for correcting its index. */
 	readonly undeclared?: { readonly stores: readonly string[]; readonly advice: string | undefined };
+	/** Set if the software ignores those sectors for a trait of their files. */
+	readonly ignores?: Pick<Diagnosis, 'reason' | 'advice'> | undefined;
 	/** The paths that its storage.json or config no longer lists. It stops reading them at its next start. */
 	readonly paths: readonly { readonly node: string; readonly path: string }[];
 }

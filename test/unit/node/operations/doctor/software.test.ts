@@ -10,7 +10,7 @@ test('sector files that only the miner software ignores are named', async () => 
 	for (const folder of ['sealed', 'cache/s-t01000-1', 'cache/s-t01000-2'])
 		mkdirSync(join(store, folder), { recursive: true });
 	const files = ['sealed/s-t01000-1', 'cache/s-t01000-1/p_aux', 'cache/s-t01000-1/t_aux', 'cache/s-t01000-2/p_aux'];
-	for (const file of files) writeFileSync(join(store, file), 'x');
+	for (const file of [...files, 'sealed/s-t01000-2', 'sectorstore.json']) writeFileSync(join(store, file), 'x');
 	symlinkSync('s-t01000-1', join(store, 'sealed/s-t01000-3'));
 	const warnedFiles = async (program: string) => {
 		const config = {

@@ -110,7 +110,12 @@ export function unindexedAlarm(
 		target: path ?? 'PATH',
 	} as const;
 	const reason = `Your miner software will skip ${sectors}, because its index does not lead it to the files in ${store}.`;
-	const diagnosis = risk.redeclaring === undefined ? unlisted : { reason, advice: risk.redeclaring };
+	const { ignores, redeclaring } = risk;
+	const ignored = ignores && {
+		reason: `${ignores.reason}. That affects ${sectors} in ${store}.`,
+		advice: ignores.advice,
+	};
+	const diagnosis = ignored ?? (redeclaring === undefined ? unlisted : { reason, advice: redeclaring });
 	return {
 		code,
 		subject: `${subject} (unlisted)`,

@@ -25,6 +25,8 @@ import { partitionsByPage } from './live-sectors.ts';
 export interface UnindexedRisk extends Risk {
 	/** The advice for correcting the miner software's index. Set if it has the store, and only its index is wrong. */
 	readonly redeclaring: string | undefined;
+	/** Set if it has the store, but ignores these files. */
+	readonly ignores: Unindexed['ignores'];
 }
 
 interface Store {
@@ -63,7 +65,7 @@ export async function unindexedRisks(
 	clock: Clock,
 	state: MinerState,
 	{ inventories }: Copies,
-	{ sectors: missingFromIndex, paths: droppedPaths, undeclared }: Unindexed,
+	{ sectors: missingFromIndex, paths: droppedPaths, undeclared, ignores }: Unindexed,
 ): Promise<readonly UnindexedRisk[]> {
 	if (droppedPaths.length === 0 && missingFromIndex.size === 0) return [];
 	// A full list may lack further stores. The index is then wrong on a large scale, so any store is taken to be affected.
@@ -76,7 +78,8 @@ export async function unindexedRisks(
 			const isDropped = droppedPaths.some((one) => one.node === node && one.path === path);
 			const isUndeclared = undeclared?.stores.includes(id ?? '') || (isListFull && !isDropped);
 			const redeclaring = isUndeclared ? undeclared?.advice : undefined;
-			return { isDropped, risk: { place: { node, path }, count: 0, first: [], deadlines: new Set(), redeclaring } };
+			const cause = { redeclaring, ignores: isDropped ? undefined : ignores };
+			return { isDropped, risk: { place: { node, path }, count: 0, first: [], deadlines: new Set(), ...cause } };
 		}),
 	);
 	for (const [page, partitions] of partitionsByPage(state)) {
