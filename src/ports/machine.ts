@@ -16,5 +16,5 @@ export interface Machine {
 	/** The storage paths whose sectors are on a network mount. It may wait for as long as a mount hangs. */
 	networkMounts(paths: readonly string[]): Promise<ReadonlyMap<string, NetworkMount>>;
 	/** The files with this trait, of the sectors that have no copy without it. A path that hangs is left out. */
-	filesWith(trait: Trait, paths: readonly string[]): Promise<readonly string[]>;
+	filesWith(trait: Trait, paths: readonly string[], signal: AbortSignal): Promise<readonly string[]>;
 }

@@ -6,6 +6,7 @@
  * paths as its first argument.
  */
 import { spawn } from 'node:child_process';
+import { addAbortListener } from 'node:events';
 import { extname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { PosterError } from '../../../domain/errors.ts';
@@ -32,11 +33,12 @@ const PATHS_PER_PROCESS = 1024 - EXTRA_THREADS;
  */
 const lingering = new Map<readonly string[], number>();
 
-/** `timeoutMs` applies to each path. Rejects with `storage-probe` if the process itself fails. */
+/** `timeoutMs` applies to each path. Rejects with `storage-probe` if the process itself fails, or `signal` ends it. */
 export async function probeStorage<Name extends keyof Probes>(
 	name: Name,
 	args: Parameters<Probes[Name]>,
 	timeoutMs: number = limits.pathProbeMs,
+	signal?: AbortSignal,
 ): Promise<Awaited<ReturnType<Probes[Name]>>> {
 	type Value = Awaited<ReturnType<Probes[Name]>>;
 	const [paths, ...rest] = args;
@@ -45,7 +47,7 @@ export async function probeStorage<Name extends keyof Probes>(
 	if (paths.length > PATHS_PER_PROCESS && name !== 'locate') {
 		const parts = [paths.slice(0, PATHS_PER_PROCESS), paths.slice(PATHS_PER_PROCESS)];
 		const probe = (part: readonly string[]): Promise<unknown> =>
-			probeStorage(name, [part, ...rest] as unknown as typeof args, timeoutMs);
+			probeStorage(name, [part, ...rest] as unknown as typeof args, timeoutMs, signal);
 		return (await Promise.all(parts.map(probe))).flat() as Value;
 	}
 	const env = { ...process.env, UV_THREADPOOL_SIZE: String(paths.length + EXTRA_THREADS) };
@@ -61,6 +63,7 @@ export async function probeStorage<Name extends keyof Probes>(
 			}),
 		);
 	const timer = setTimeout(fail, PATH_PROBE_PROCESS_MS);
+	using _abort = signal && addAbortListener(signal, fail);
 	try {
 		child.on('error', fail);
 		child.stdin.on('error', fail);
@@ -83,8 +86,8 @@ export async function probeStorage<Name extends keyof Probes>(
 }
 
 /** See `Machine.filesWith`. It can take long, because it may look into every cache folder. */
-export const filesWith: Machine['filesWith'] = (trait, paths) =>
-	probeStorage('withTrait', [paths, trait], PATH_PROBE_PROCESS_MS - limits.pathProbeMs);
+export const filesWith: Machine['filesWith'] = (trait, paths, signal) =>
+	probeStorage('withTrait', [paths, trait], PATH_PROBE_PROCESS_MS - limits.pathProbeMs, signal);
 
 /** The paths that exist. One that hangs counts, because only a mounted path can hang. */
 export async function existingPaths(paths: readonly string[]): Promise<string[]> {

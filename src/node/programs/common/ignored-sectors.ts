@@ -50,14 +50,14 @@ export function shareIgnoredSectors(ports: SearchPorts, traitOf: (miner: ActorId
 	const { settings, clock, machine, roster, core, tasks, values, workers } = ports;
 	const lastFound = new Map<ActorId, Bitfield>();
 	let dueMs = -Infinity;
-	tasks.every('ignored-sectors', RECHECK_MS, async () => {
+	tasks.every('ignored-sectors', RECHECK_MS, async (signal) => {
 		const startMs = clock.now();
 		// Until it has synced, this node may not know the program, and would withdraw what its previous run has found.
 		if (startMs < dueMs || !core.hasSynced(true)) return;
 		const paths = [...new Set([settings.current.storage?.paths ?? [], workers.local?.listed ?? []].flat())];
 		let hasFindings = false;
 		for (const [trait, miners] of Map.groupBy(servedMinerIds(roster(), core.self), traitOf)) {
-			const files = trait === undefined ? [] : await machine.filesWith(trait, paths).catch(expected);
+			const files = trait === undefined ? [] : await machine.filesWith(trait, paths, signal).catch(expected);
 			if (isPosterError(files)) continue;
 			for (const miner of miners) {
 				const found = sectorsOf(files, miner);

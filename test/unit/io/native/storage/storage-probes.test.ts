@@ -21,7 +21,9 @@ async function search(trait: Trait, paths: string[], files: string[], links: Rec
 	};
 	for (const file of files) writeFileSync(at(file), 'x');
 	for (const [link, target] of Object.entries(links)) symlinkSync(join(root, target), at(link));
-	return (await filesWith(trait, paths.map(at))).map((file) => relative(root, file)).sort();
+	return (await filesWith(trait, paths.map(at), new AbortController().signal))
+		.map((file) => relative(root, file))
+		.sort();
 }
 
 test('a link counts if the software finds the sector in no other way', async () => {
@@ -58,4 +60,11 @@ test('t_aux must be in the cache from which a sector is proven, in one of its co
 		),
 	];
 	assert.deepEqual(await search('no-t_aux', ['a', 'b'], files), ['a/cache/s-t01000-1', 'a/update-cache/s-t01000-4']);
+});
+
+test('a node that stops does not wait for its search', async () => {
+	const stopping = new AbortController();
+	const searching = filesWith('link', [temporaryFolder('poster-traits-')], stopping.signal);
+	stopping.abort();
+	await assert.rejects(searching, { code: 'storage-probe' });
 });
