@@ -50,7 +50,10 @@ export function isCoveredOutage({ situation, miner }: MinerPath, incident: Incid
 	return !(makesSoftwareSkip(incident) && softwareSends(situation, miner) && situation.isMeshSlower(miner));
 }
 
-/** Undefined if each probed part has passed and no needed worker is unconfirmed, if an alarm already reports an outage, or after a take-over. */
+/**
+ * Undefined if each probed part has passed and no needed worker is unconfirmed. Also if an alarm already reports an
+ * outage, and after a take-over.
+ */
 export function probeDoubt(path: MinerPath): Check | undefined {
 	const { situation, miner } = path;
 	if (!softwareSends(situation, miner) || hasSoftwareOutage(path)) return undefined;
