@@ -4,7 +4,7 @@
  *
  * This file also hands a few facts back to an earlier stage: whether a fault was retested, the operator's acks and
  * mutes, and this node's receivers. docs/development/architecture.md says why, under "Where monitoring turns back".
- * The journal hands back the starts that the incidents had in the previous run.
+ * The journal hands back the previous run's critical faults, and the starts of its incidents.
  *
  * While nobody reads a member's results, its passes end after the alarms (demand.ts).
  *
@@ -29,8 +29,9 @@ import { type OwnState, observations } from './alarms/observe.ts';
 import { StallRelay } from './alarms/relay.ts';
 import { DeadMan } from './dead-man.ts';
 import { type Demand, OPEN_INCIDENTS } from './demand.ts';
+import { withEarlierFaults } from './earlier-faults.ts';
 import type { Alerts, AlertsReport, Status } from './notifications/alerts.ts';
-import { type Journal, startJournal } from './notifications/journal.ts';
+import { startJournal } from './notifications/journal.ts';
 import { type NotificationNeeds, startNotifications } from './notifications/start.ts';
 import type { Verdict } from './verdict/api.ts';
 import { Judge } from './verdict/judge.ts';
@@ -155,10 +156,11 @@ function startStages(
 			return;
 		}
 		const judgment = verdicts.judge({ ...mesh, incidents: alerts.silences.apply(mesh) });
-		status = { ...mesh, ...judgment, verdicts: judgment.verdicts.map((one) => withEarlierFault(one, journal)) };
-		meshAlarms.excuseMuted(alerts.silences.apply(status));
+		status = withEarlierFaults({ ...mesh, ...judgment }, journal);
+		const incidents = alerts.silences.apply(status);
+		meshAlarms.excuseMuted(incidents);
 		deadMan.judged();
-		journal.update(alerts.report().incidents);
+		journal.update(incidents);
 		notify();
 	};
 	// True if the next pass must run soon even without a change. In a large mesh, a member that only stores sectors or
@@ -189,15 +191,9 @@ function startStages(
 
 	const notifiable = (): Status | undefined => {
 		if (!current()?.synced || !isInRoster()) return undefined;
-		return { ...latest(), incidents: alerts.report().incidents.filter(isNotifiable) };
+		return { ...latest(), incidents: alerts.silences.apply(latest()).filter(isNotifiable) };
 	};
 	return { alerts, notifiable, current };
-}
-
-/** After a restart, the checks need a while to raise a known alarm again. Until then, an unknown verdict names it. */
-function withEarlierFault(verdict: Verdict, journal: Journal): Verdict {
-	const [fault] = verdict.state === 'unknown' ? journal.unconfirmedFaults(verdict.miner) : [];
-	return fault ? { ...verdict, reason: `${verdict.reason} Before the restart, this was open: ${fault}.` } : verdict;
 }
 
 function noVerdict(miner: string, { id, detail, fix }: Incident): Verdict {

@@ -163,7 +163,9 @@ export class MeshAlarms {
 		const starting = new Set(reports.filter(({ value }) => value.starting).map(({ author }) => nameOf(author)));
 		const absentNames = new Set(peers.filter(({ isUp }) => !isUp).map(({ id }) => nameOf(id)));
 		const isRepaired = (incident: Incident): boolean =>
-			wouldBeReported(incident, open, absentNames, starting) && (isRetested?.(incident, open) ?? true);
+			wouldBeReported(incident, open, absentNames, starting) &&
+			!this.#isStillSilent(incident, peers, nameOf) &&
+			(isRetested?.(incident, open) ?? true);
 		const incidents = this.#recurrence.update(open, clock.now(), delays, isRepaired);
 
 		const notifiers = reports.filter(({ value }) => value.notifies).map(({ author }) => nameOf(author));
@@ -195,6 +197,17 @@ export class MeshAlarms {
 	/** Gives this node's incidents the starts that another member, or an earlier run, has seen. */
 	backdate(starts: readonly Start[]): void {
 		this.#own = keepStarts(this.#own, starts);
+	}
+
+	/**
+	 * After this node's start, a member that died just before counts as up until its last heartbeat expires. So only a
+	 * newer heartbeat ends that outage.
+	 */
+	#isStillSilent(incident: Incident, peers: readonly Liveness[], nameOf: (id: string) => string): boolean {
+		const { clock } = this.#options;
+		const ageMs = clock.wallMs() - incident.sinceWallMs;
+		if (incident.code !== 'member-down' || ageMs <= clock.now() - this.#startedAtMs) return false;
+		return peers.some(({ id, silentMs }) => nameOf(id) === incident.subject && (silentMs ?? Infinity) >= ageMs);
 	}
 
 	/** Brings `#own` and `#impending` up to date. */

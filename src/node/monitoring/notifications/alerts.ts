@@ -42,7 +42,10 @@ import type { Silence } from './silence-record.ts';
 import { Silences } from './silences.ts';
 
 /** What the earlier stages have found. */
-export type Status = MeshStatus & Judgment;
+export interface Status extends MeshStatus, Judgment {
+	/** The faults from before this node's restart. They are listed, but never sent (earlier-faults.ts). */
+	readonly unchecked?: readonly Incident[];
+}
 
 export interface AlertsOptions extends Needs<'clock' | 'log' | 'metrics' | 'alarms'> {
 	readonly self: NodeId;
@@ -137,9 +140,9 @@ export class Alerts {
 	/** Reads the last pass, and changes nothing. The silences are applied again, so that a new one shows at once. */
 	report(): AlertsReport {
 		const status = this.#options.latest();
-		const { notifiers, verdicts } = status;
+		const { notifiers, verdicts, unchecked = [] } = status;
 		const receivers = this.#channels.map(({ row }) => row);
-		const incidents = this.silences.apply(status);
+		const incidents = this.silences.apply({ ...status, incidents: [...unchecked, ...status.incidents] });
 		const silences = this.silences.inForce(status);
 		return { incidents, notifiers, receivers, verdicts, silences };
 	}
@@ -210,7 +213,7 @@ export class Alerts {
 	/** Call this after each pass of the earlier stages. Calls may overlap, so that a slow receiver delays no other. */
 	async notify(): Promise<void> {
 		const { clock, latest, maySend } = this.#options;
-		const mesh = { ...latest(), incidents: this.report().incidents };
+		const mesh = { ...latest(), incidents: this.silences.apply(latest()) };
 		// Every member republishes each change of a silence. To keep those few, only members with a receiver make changes,
 		// unless the mesh has no such member.
 		const maintainsSilences = this.notified().length > 0 || mesh.notifiers.length === 0;

@@ -17,7 +17,7 @@ import { historyPauseMs } from '../../base/runtime/pace.ts';
 import type { Start } from '../alarms/describe.ts';
 import { isEvent } from '../alarms/faults.ts';
 import { sectorsOf } from '../alarms/group.ts';
-import { headline, type Incident } from '../alarms/incident.ts';
+import { headline, type Incident, incidentSchema } from '../alarms/incident.ts';
 import type { EventLog } from '../observations/history/events.ts';
 import type { History } from '../observations/history/history.ts';
 import { MOST_DEADLINES, NODE_STOPPED, PastEvent } from '../observations/history/past-event.ts';
@@ -25,7 +25,7 @@ import { read, writeOf } from '../observations/history/table.ts';
 
 /** It is not under `history/`, because a backup must not have it: the node has run on since then. */
 const KEY = 'journal/open';
-const Stored = z.object({ wallMs: wallTime, open: z.array(PastEvent) });
+const Stored = z.object({ wallMs: wallTime, open: z.array(PastEvent), critical: z.array(incidentSchema).catch([]) });
 
 /** An unchanged list is stored this often, so that the next run knows about when this one has ended. */
 const SAVE_MS = 30_000;
@@ -44,6 +44,7 @@ export function startJournal(
 	const journal = new Journal(node, events);
 	const load = async (): Promise<void> => {
 		const stop = await journal.load().catch(expected);
+		tasks.changed();
 		// If the only member is stopped, nobody raises an alarm that could explain the deadlines of that time.
 		const isLong = stop !== undefined && !(stop instanceof Error) && stop.endWallMs - stop.wallMs > 3 * SAVE_MS;
 		if (!isLong || node.config.chain === undefined) return;
@@ -65,6 +66,9 @@ export class Journal {
 	#open = new Map<string, PastEvent>();
 	/** The incidents of the previous run that this one has not found yet, by id. Each ends when it was last seen. */
 	#previous = new Map<string, PastEvent>();
+	/** The critical incidents in full: those of the last update, and those of the previous run. */
+	#critical: readonly Incident[] = [];
+	#earlierCritical: readonly Incident[] = [];
 	/** When `#previous` was loaded. */
 	#loadedWallMs: number | undefined;
 	#saved = { key: '', wallMs: 0 };
@@ -79,6 +83,7 @@ export class Journal {
 		const stored = read(Stored, await this.#ports.store.get(KEY));
 		this.#loadedWallMs = this.#ports.clock.wallMs();
 		this.#previous = new Map(stored?.open.map((entry) => [entry.id, entry]));
+		this.#earlierCritical = stored?.critical ?? [];
 		return stored && { wallMs: stored.wallMs, endWallMs: this.#loadedWallMs };
 	}
 
@@ -90,17 +95,17 @@ export class Journal {
 			.map(({ id, wallMs }) => ({ id, sinceWallMs: wallMs }));
 	}
 
-	/** The headlines of the miner's critical faults from the previous run that the checks have not found again. */
-	unconfirmedFaults(miner: string): string[] {
-		return [...this.#previous.values()]
-			.filter(({ code = '', severity }) => severity === 'critical' && !isEvent({ code }))
-			.flatMap(({ miners, summary }) => (miners.length === 0 || miners.includes(miner) ? summary : []));
+	/** The previous run's critical incidents. One that fails `isUnchecked` is forgotten. */
+	earlierFaults(isUnchecked: (fault: Incident) => boolean): readonly Incident[] {
+		this.#earlierCritical = this.#earlierCritical.filter((one) => this.#previous.has(one.id) && isUnchecked(one));
+		return this.#earlierCritical;
 	}
 
 	/** A resting node lacks the verdict's incidents, and does not see the others end in time. So it reports nothing. */
 	update(incidents: readonly Incident[], isResting = false): void {
 		const now = this.#ports.clock.wallMs();
 		const before = this.#open;
+		this.#critical = incidents.filter(({ severity }) => severity === 'critical');
 		this.#open = new Map();
 		for (const incident of incidents) {
 			const { id } = incident;
@@ -128,12 +133,13 @@ export class Journal {
 		const { clock, store } = this.#ports;
 		const wallMs = clock.wallMs();
 		const open = this.#entries(wallMs);
+		const critical = [...this.#earlierCritical, ...this.#critical];
 		const key = open
 			.map(({ id, cause, causeText, summary, isClosed }) => [id, cause, causeText, summary, isClosed])
 			.join();
 		if (key === this.#saved.key && Math.abs(wallMs - this.#saved.wallMs) < SAVE_MS) return;
 		// An incident that has ended must be in the stored history before it leaves the stored list.
-		const write = (): Promise<void> => store.write([writeOf(KEY, { wallMs, open })]);
+		const write = (): Promise<void> => store.write([writeOf(KEY, { wallMs, open, critical })]);
 		const error = await this.#events.save().then(write).catch(expected);
 		if (error === undefined) this.#saved = { key, wallMs };
 	}

@@ -42,19 +42,6 @@ test('faulty sectors get the fix of each disk, and none once their files are bac
 	assert.match((await node.cli('status')).stdout, /left to declare a recovery/);
 });
 
-test('after a restart, the verdict names a known fault until its alarm is back', async () => {
-	using world = await startHealthy([complete('node')]);
-	const node = world.machine('node');
-	await inject(world, 'disk-emptied /node/1000');
-	await world.until('the alarm', async () => (await incidentsOf(node, 'sectors-at-risk')).length > 0);
-	await node.stop();
-	await node.start();
-	await world.epochs(1);
-	const [{ state, reason }] = await world.verdicts();
-	assert.equal(state, 'unknown');
-	assert.match(reason, /Before the restart, this was open: Sectors cannot be proven: f01000 node:/);
-});
-
 test('the skip of an unknown program puts only its own miner at risk', LONG, async () => {
 	const miners = [1000, 1001].map((id, index) => ({
 		id,
