@@ -108,18 +108,14 @@ const costsAsMuch: Relation = (effect, cause, delays) => {
 	if (effect.component === 'proof' && cause.deadlines?.includes(effect.deadline ?? -1) === false) return false;
 	// A message that waits for a lower base fee needs no member any more.
 	if (effect.error === UNDERPRICED && !dependenciesOf(cause).isOnChain) return false;
-	const stopsProofs = Boolean(effect.stops?.length);
-	return stopsProofs ? stopsSameProofs(effect, cause, delays) : endangersSamePower(effect, cause, delays);
+	return effect.stops?.length ? stopsSameProofs(effect, cause) : endangersSamePower(effect, cause, delays);
 };
 
 /** An effect that stops whole proofs needs a cause that stops them too. A few unreadable sectors do not explain it. */
-const stopsSameProofs: Relation = (effect, cause, delays) => {
-	const { stops = [] } = effect;
-	const isTogether = beganTogether(effect, cause, delays);
-	const isSameDeadline = cause.deadline === undefined ? isTogether : cause.deadline === effect.deadline;
-	const affectsThatDeadline = isBroken(cause) || isSameDeadline;
-	return affectsThatDeadline && stops.every((miner) => cause.stops?.includes(miner));
-};
+export function stopsSameProofs({ stops = [], deadline }: Incident, cause: Incident): boolean {
+	const affectsThatDeadline = isBroken(cause) || cause.deadline === deadline;
+	return affectsThatDeadline && stops.length > 0 && stops.every((miner) => cause.stops?.includes(miner));
+}
 
 function isCostly(effect: Incident, cause: Incident): boolean {
 	const endangersSameMiner = cause.endangers?.length !== 0 && overlap(minersOf(effect), cause.endangers);

@@ -14,6 +14,7 @@ import { shownText, wallMs as wallTime } from '../../base/messaging/bounds.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { EventHub } from '../../base/runtime/event-hub.ts';
 import { historyPauseMs } from '../../base/runtime/pace.ts';
+import { stopsSameProofs } from '../alarms/causes.ts';
 import type { Start } from '../alarms/describe.ts';
 import { isEvent } from '../alarms/faults.ts';
 import { sectorsOf } from '../alarms/group.ts';
@@ -197,11 +198,9 @@ function entryOf(incident: Incident, all: readonly Incident[], earlier: PastEven
 }
 
 /** If both provers are down, each is a cause. The details of a fault are added only if they are about this deadline. */
-function causeTextOf({ stops = [], deadline }: Incident, root: Incident, all: readonly Incident[]): string {
-	const stopsToo = (one: Incident): boolean =>
-		one.code === root.code && one.deadline === root.deadline && stops.some((miner) => one.stops?.includes(miner));
+function causeTextOf(effect: Incident, root: Incident, all: readonly Incident[]): string {
 	const sentences = all
-		.filter((one) => one === root || stopsToo(one))
-		.map((one) => (one.deadline === deadline ? `${headline(one)}. ${one.detail}` : `${headline(one)}.`));
+		.filter((one) => one === root || (one.code === root.code && stopsSameProofs(effect, one)))
+		.map((one) => (one.deadline === effect.deadline ? `${headline(one)}. ${one.detail}` : `${headline(one)}.`));
 	return shownText.parse(sentences.join(' '));
 }

@@ -9,7 +9,9 @@
  */
 
 import { epochsToClose } from '../../../../domain/chain/chain-timing.ts';
+import { limits } from '../../../../domain/limits.ts';
 import { rowOf } from '../../../../domain/monitoring/alarms.ts';
+import { COMPONENTS } from '../../../../domain/monitoring/path.ts';
 import { NODE_STOPPED, type PastEvent } from './past-event.ts';
 import type { HistoryRow } from './row.ts';
 
@@ -68,27 +70,19 @@ function missCause(row: HistoryRow, time: DeadlineTime, events: readonly PastEve
 		? (warning.causeText ?? warning.detail?.replace(/^(partition \d+|\d+ partitions): /, ''))
 		: own.findLast(({ causeText }) => causeText)?.causeText;
 	if (known !== undefined) return known;
-	// No warning lasted until the close, so the chain nodes may not have seen the deadline.
-	const outages = chainOutages(
-		events.filter(({ wallMs }) => wallMs < time.closeMs),
-		watchers.chainNodes,
-	);
+	// No warning lasted until the close, so the chain nodes may not have seen the epochs in which it was due.
+	const dueMs = time.closeMs - limits.atRiskEpochs * time.epochMs;
+	const late = events.filter(({ wallMs, endWallMs }) => wallMs < time.closeMs && endWallMs >= dueMs);
+	const outages = watchers.chainNodes.flatMap((name) => late.findLast((one) => stopsChainNode(one, name)) ?? []);
 	if (outages.length === 0) return progressText(row);
 	const text = outages.map(({ summary }) => `${summary}.`).join(' ');
 	return watchers.isSending ? text : `No proof was on chain, and the mesh did not see why. ${text}`;
 }
 
-function chainOutages(events: readonly PastEvent[], chainNodes: readonly string[]): PastEvent[] {
-	return chainNodes.flatMap((name) => {
-		const down = events.find(({ code, summary }) => code === 'member-down' && summary.endsWith(`: ${name}`));
-		const own = events.filter(({ nodes }) => nodes.includes(name));
-		return down ?? own.find(({ kind }) => kind === NODE_STOPPED) ?? own.find(hidesChain) ?? [];
-	});
-}
-
-function hidesChain({ code = '' }: PastEvent): boolean {
-	const { breaks = false, component } = rowOf({ code }) ?? {};
-	return breaks && (component === 'full-node' || component === 'head' || component === 'token');
+function stopsChainNode({ kind, code = '', summary, nodes }: PastEvent, name: string): boolean {
+	const { breaks, component, blames } = rowOf({ code }) ?? {};
+	const stopsRole = kind === NODE_STOPPED || (breaks && component && COMPONENTS[component].stops?.includes('chain'));
+	return Boolean(stopsRole) && (blames ? summary.endsWith(`: ${name}`) : nodes.includes(name));
 }
 
 function skipCause({ miner, deadline, outcome }: HistoryRow, events: readonly PastEvent[]): string {

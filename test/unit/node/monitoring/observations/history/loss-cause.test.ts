@@ -34,8 +34,13 @@ test('a miss has the cause that its warning had at the close, or else what that 
 
 test('a miss without a warning is blamed only on its chain nodes, and only if the mesh had to send', () => {
 	assert.equal(causeAmong([]), 'No proof was on chain, and the mesh had made none.');
-	const blind = event('chain-lost', 'no full node', 30, 61, { severity: 'warning', nodes: ['a'] });
-	assert.equal(causeAmong([blind]), 'no full node.');
+	// The warning is due from minute 90. A full node that was back by then has hidden nothing.
+	const blindUntil = (to) => event('chain-lost', 'no full node', 30, to, { severity: 'warning', nodes: ['a'] });
+	assert.equal(causeAmong([blindUntil(90)]), 'no full node.');
+	assert.equal(causeAmong([blindUntil(89)]), causeAmong([]));
+	const stallOf = (name) => event('chain-stalled', `Stalled: ${name}`, 70, 110, { nodes: ['a', 'c'] });
+	assert.equal(causeAmong([stallOf('a')]), 'Stalled: a.');
+	assert.equal(causeAmong([stallOf('c')]), causeAmong([]));
 	const stop = event(undefined, 'a was not running', 70, 110, { kind: 'node-stopped', nodes: ['a'] });
 	assert.equal(causeAmong([stop]), 'a was not running.');
 	assert.equal(causeAmong([stop, event('member-down', 'Down: a', 70, 110)]), 'Down: a.');
