@@ -21,12 +21,13 @@ const CERTAIN_RUNS = 3_000;
 /** The sectors that the proofs of the running software will skip. */
 const Skips = z.object({
 	certain: bitfield(Number.MAX_SAFE_INTEGER),
-	/** Nobody reads it, but a member of release 0.17 drops an outage that lacks it. Later ones do not. */
-	possible: bitfield(Number.MAX_SAFE_INTEGER).optional(),
 	/** It skips at most this many. */
 	count: z.int(),
 });
 export type Skips = z.infer<typeof Skips>;
+
+/** Release 0.17 never reads `possible`, but drops an outage that lacks it. So it is sent for as long as 0.17 may join. */
+const Outage = Skips.extend({ possible: bitfield(Number.MAX_SAFE_INTEGER).optional() });
 
 /**
  * Exists from the first probe that finds a miner's software unable to do all its work. It has no sectors if the software
@@ -34,15 +35,15 @@ export type Skips = z.infer<typeof Skips>;
  *
  * A member that dies during an outage cannot report the repair, so its statement must expire soon.
  */
-const OUTAGES = renewedValue('software-outage', 60, Skips);
+const OUTAGES = renewedValue('software-outage', 60, Outage);
 
 /** A shared value has a size limit, so a large `certain` loses its last runs. `bounds` has each run's start and end. */
-export function skipsOf(certain: Bitfield, possible = certain): Skips {
+export function skipsOf(certain: Bitfield, atMost = certain): Skips {
 	const bounds = certain.bounds.slice(0, 2 * CERTAIN_RUNS);
-	return { certain: Bitfield.ofBounds(bounds), possible: Bitfield.empty, count: possible.size };
+	return { certain: Bitfield.ofBounds(bounds), count: atMost.size };
 }
 
-export interface ProbedOutage extends Omit<Skips, 'possible'> {
+export interface ProbedOutage extends Skips {
 	/** The software can send no proof at all. Otherwise it runs, and will skip sectors. */
 	readonly isDown: boolean;
 }
@@ -62,5 +63,6 @@ export function publishOutages(
 	for (const { author, subject } of values.list(OUTAGES)) {
 		if (author === core.self && !skippedByMiner.has(Number(subject) as ActorId)) values.retract(OUTAGES, subject);
 	}
-	for (const [miner, skips] of skippedByMiner) values.publish(OUTAGES, String(miner), skips);
+	for (const [miner, skips] of skippedByMiner)
+		values.publish(OUTAGES, String(miner), { ...skips, possible: Bitfield.empty });
 }
