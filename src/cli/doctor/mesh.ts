@@ -60,8 +60,10 @@ export function* checkPeers(nodes: readonly NodeRow[], foreign?: StatusReport['f
 	const up = nodes.filter(({ state }) => state !== 'down');
 	const fix = 'Start that node. If it runs, check its bootstrap address and the firewalls between the machines.';
 	if (peers.length > 0 && up.length === nodes.length) yield ok(`all ${nodes.length} members are up`);
-	for (const { name } of peers.filter(({ state }) => state === 'down'))
-		yield { ...warn(`${name} is unreachable`, fix), alarm: { code: 'member-down', subject: name } };
+	for (const { name, drained } of peers.filter(({ state }) => state === 'down')) {
+		const finding = drained ? warn(`${name} was drained`, 'Start that node.') : warn(`${name} is unreachable`, fix);
+		yield { ...finding, alarm: { code: 'member-down', subject: name } };
+	}
 	const ownVersion = nodes.find(({ self }) => self)?.version;
 	for (const { name, version } of up.filter((node) => node.version !== null && node.version !== ownVersion)) {
 		yield warn(`${name} runs ${version}, and this node runs ${ownVersion}`, 'Upgrade the older one.');

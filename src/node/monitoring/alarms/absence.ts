@@ -77,12 +77,20 @@ export class Absence {
  * Returns `node-isolated` if this node reaches no member, and the last two or more vanished within `downMs` of each
  * other. This node's network is then the likely fault.
  */
-export function isolated(self: NodeId, { absences, everSeen }: Absent, { peers }: Roster, downMs: number): Alarm[] {
+export function isolated(
+	self: NodeId,
+	{ absences, everSeen }: Absent,
+	{ peers }: Roster,
+	downMs: number,
+	isDrained: (id: NodeId) => boolean,
+): Alarm[] {
 	const reachesSomeMember = absences.size < peers.length - 1;
 	if (reachesSomeMember) return [];
 	const shortestMs = Math.min(...absences.values());
-	// A server that has long been dead, or has never run, says nothing about this node's network.
-	const lostTogether = [...absences].filter(([id, ms]) => everSeen.has(id) && ms - shortestMs < downMs);
+	// A server that has long been dead, has never run or was drained says nothing about this node's network.
+	const lostTogether = [...absences].filter(
+		([id, ms]) => everSeen.has(id) && !isDrained(id) && ms - shortestMs < downMs,
+	);
 	const outageMs = Math.max(...lostTogether.map(([, ms]) => ms));
 	if (lostTogether.length < 2 || outageMs < downMs) return [];
 	const reason = `it has lost all ${absences.size} other members, so it is cut off or they are all down`;

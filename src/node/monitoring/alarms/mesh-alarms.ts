@@ -143,7 +143,7 @@ export class MeshAlarms {
 
 		// 1. Find the absent members, and describe all that this node sees.
 		const absent = this.#absence.update(isStoreStalled ? [] : peers, clock.now(), delays.downMs, othersReports);
-		const isolationAlarms = isolated(self, absent, roster, delays.downMs);
+		const isolationAlarms = isolated(self, absent, roster, delays.downMs, (id) => this.#isDrained(id));
 		this.#describeOwn(observation, absent, isolationAlarms, nameOf);
 
 		// 2. Publish it.
@@ -199,6 +199,10 @@ export class MeshAlarms {
 		this.#own = keepStarts(this.#own, starts);
 	}
 
+	#isDrained(id: NodeId): boolean {
+		return this.#options.values.list(PROFILE).some(({ author, value }) => author === id && value.draining);
+	}
+
 	/**
 	 * After this node's start, a member that died just before counts as up until its last heartbeat expires. So only a
 	 * newer heartbeat ends that outage.
@@ -217,9 +221,7 @@ export class MeshAlarms {
 		const { absences, down, impending } = absent;
 		const wallMs = clock.wallMs();
 		const describe = (alarms: Alarm[]): Incident[] => incidentsOf(alarms, nameOf(self), nameOf, wallMs, setupOf);
-		const isDrained = (id: NodeId): boolean =>
-			values.list(PROFILE).some((one) => one.author === id && one.value.draining);
-		const downAlarm = (id: NodeId): Alarm[] => memberDown(id, self, roster, absent, isDrained(id));
+		const downAlarm = (id: NodeId): Alarm[] => memberDown(id, self, roster, absent, this.#isDrained(id));
 		// The verdict stage adds its own alarms. They must not come back to it as input.
 		const raised = observation.alarms.filter(({ code }) => ALARMS[code].source !== 'verdict');
 		// The durations of the absences are left out, because they change at every pass.

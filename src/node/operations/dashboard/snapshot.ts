@@ -71,7 +71,7 @@ export interface Fault extends Incident {
 	readonly consequences: number;
 	readonly consequenceLines: readonly string[];
 	/** The faults that began with it, and need a repair of their own. */
-	readonly separate: readonly (Pick<Incident, 'severity' | 'detail' | 'fix'> & { readonly title: string })[];
+	readonly separate: readonly (Incident & { readonly title: string })[];
 }
 
 /** The deadline of a miner that needs a proof next. */
@@ -169,12 +169,7 @@ function faultOf(group: Group): Fault {
 		title: headline(lead),
 		severity: severityOf(group),
 		fix: fixOf(group),
-		separate: separate.map((one) => ({
-			title: headline(one),
-			severity: one.severity,
-			detail: one.detail,
-			fix: one.fix,
-		})),
+		separate: separate.map((one) => ({ ...one, title: headline(one) })),
 		consequences: listed.length,
 		consequenceLines: consequenceGroups(listed).map(consequenceText),
 	};

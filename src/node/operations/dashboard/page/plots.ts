@@ -1,6 +1,6 @@
 /** Margin and gas over time, and the deadlines that lost sectors. */
 import { html } from 'htm/preact';
-import type { ComponentChildren, VNode } from 'preact';
+import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type uPlot from 'uplot';
 import type { Trend, TrendPoint, Window } from '../api.ts';
@@ -70,7 +70,7 @@ export function Plots({ theme }: { theme: string }): VNode {
 	]);
 }
 
-function totalsText({ totals, skippedSectors = 0, disputed = 0, feeFil }: Trend): ComponentChildren {
+export function totalsText({ totals, skippedSectors = 0, disputed = 0, feeFil }: Trend): string {
 	const onChain = totals.landed + totals.posted;
 	if (onChain + totals.missed === 0) return 'No proof has landed in this period.';
 	return [

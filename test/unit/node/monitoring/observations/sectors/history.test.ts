@@ -198,3 +198,10 @@ test('an updated sector that loses its files is at risk, even if another node st
 	updated.scan({ ...a, sectors: [] });
 	assert.deepEqual(counts(await miners.pass(4)), { 'f01000 updated:/a': 1 });
 });
+
+test('a path that lists no sector is not called empty, because it may have replicas without their caches', async () => {
+	const miners = localMiners({ 3: [partition(ALL)] }, [holder('s1', { path: '/replicas', sectors: [] })]);
+	const [{ facts }] = await miners.pass(8);
+	assert.match(facts.reason, /s1:\/replicas has no sector with both its replica and its cache/);
+	assert.doesNotMatch(JSON.stringify(facts), /empty/);
+});
