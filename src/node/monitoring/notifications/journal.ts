@@ -172,6 +172,7 @@ function entryOf(incident: Incident, all: readonly Incident[], earlier: PastEven
 	// After the close, no fault can be a cause any more. The warning keeps its title too, because the miss has an entry.
 	const isClosed = [CLOSED_TITLE, TEXTS['deadline-missed'].title].includes(incident.summary);
 	const atClose = isClosed ? earlier : undefined;
+	const title = isClosed && !isEvent(incident) ? CLOSED_TITLE : incident.summary;
 	const root = atClose ? undefined : all.find((one) => one.id === causedBy);
 	const cause = root?.code ?? earlier?.cause;
 	const causeText = root ? causeTextOf(incident, root, all) : earlier?.causeText;
@@ -185,7 +186,7 @@ function entryOf(incident: Incident, all: readonly Incident[], earlier: PastEven
 		id,
 		code,
 		severity: earlier?.severity === 'critical' ? 'critical' : incident.severity,
-		summary: atClose?.summary ?? headline(incident),
+		summary: atClose?.summary ?? headline({ ...incident, summary: title }),
 		miners,
 		nodes,
 		wallMs: Math.min(Math.round(incident.sinceWallMs), now),

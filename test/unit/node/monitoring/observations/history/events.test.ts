@@ -142,3 +142,12 @@ test('the oldest events are dropped when the log is full', async () => {
 	const kept = spans((await open(store)).events);
 	assert.deepEqual([kept.length, kept[0]], [limits.historyEvents, [1, 1]]);
 });
+
+test('only the miss is stored as "missed", even if its warning began after the close', async () => {
+	const { store, clock, events } = await open();
+	const facts = { miner: 'f01000', deadline: 3, partition: 0, reason: '', title: 'A deadline was missed' };
+	const alarms = ['deadline-at-risk', 'deadline-missed'].map((code) => ({ code, subject: 'work', facts }));
+	new Journal({ log: silentLog, hub: { emit() {} }, clock, store }, events).update(incidentsOf(alarms, 'a', String, 0));
+	const missed = events.all().filter(({ summary }) => summary.includes('was missed'));
+	assert.deepEqual([events.all().length, missed.map(({ code }) => code)], [2, ['deadline-missed']]);
+});
