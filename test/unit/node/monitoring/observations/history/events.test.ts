@@ -6,6 +6,7 @@ import { incidentsOf } from '../../../../../../src/node/monitoring/alarms/descri
 import { Journal } from '../../../../../../src/node/monitoring/notifications/journal.ts';
 import { EventSources } from '../../../../../../src/node/monitoring/observations/history/event-sources.ts';
 import { EventLog } from '../../../../../../src/node/monitoring/observations/history/events.ts';
+import { writeOf } from '../../../../../../src/node/monitoring/observations/history/table.ts';
 import { MemoryStore } from '../../../../../support/fakes/memory-store.ts';
 import { ManualClock } from '../../../../../support/manual-clock.ts';
 import { silentLog } from '../../../../../support/silent-log.ts';
@@ -150,4 +151,12 @@ test('only the miss is stored as "missed", even if its warning began after the c
 	new Journal({ log: silentLog, hub: { emit() {} }, clock, store }, events).update(incidentsOf(alarms, 'a', String, 0));
 	const missed = events.all().filter(({ summary }) => summary.includes('was missed'));
 	assert.deepEqual([events.all().length, missed.map(({ code }) => code)], [2, ['deadline-missed']]);
+});
+
+test('the journal of release 0.17, which has no incidents in full, keeps its starts', async () => {
+	const { store, clock, events } = await open();
+	await store.write([writeOf('journal/open', { wallMs: 0, open: [past(0, 0)] })]);
+	const journal = new Journal({ log: silentLog, hub: { emit() {} }, clock, store }, events);
+	await journal.load();
+	assert.deepEqual([journal.earlierStarts(), journal.earlierFaults(() => true)], [[{ id: 'x', sinceWallMs: 0 }], []]);
 });
