@@ -2,8 +2,8 @@
  * One fault raises many alarms: a dead disk also puts sectors at risk, and later makes a proof skip them. This file
  * decides which incident explains which, for the notifications, the verdict and the history. Start at `explain`.
  *
- * Each incident concerns a component, such as a storage path or a slot, and domain/monitoring/path.ts says what each component
- * depends on. A cause must lie on its effect's path, and must not have begun clearly after it. `findCause` tries:
+ * Each incident concerns a component, such as a storage path or a slot, and domain/monitoring/path.ts says what each
+ * one depends on. A cause must lie on its effect's path, and must not have begun clearly after it. `findCause` tries:
  *
  * 1. The effect's component uses the cause's on the same member, as a slot uses its parameter file.
  * 2. The cause is at an earlier stage of the miner's proofs and costs as much, as a dead prover before a late deadline.

@@ -1,8 +1,8 @@
 /**
  * Answers what kind an incident is, and where on the proving path it lies: its component, members, miners and paths.
  *
- * Invariant: the kinds come from the catalogue in domain/monitoring/alarms.ts. A code of a later release counts as a fault that
- * needs a repair and breaks nothing.
+ * Invariant: the kinds come from the catalogue in domain/monitoring/alarms.ts. A code of a later release counts as a
+ * fault that needs a repair and breaks nothing.
  *
  * Example: `params-unusable` on the member c breaks the component `params`, which stops the role `prover` on c. If it
  * names no miner, it concerns all miners of c.

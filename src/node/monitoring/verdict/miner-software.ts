@@ -67,7 +67,8 @@ export function probeDoubt(path: MinerPath): Check | undefined {
 		const what = part === 'caller-process' ? name : `the full node of ${name}`;
 		if (running.length === 0) {
 			const advice = `Start ${first.name}, or copy its [[miner_software]] to another member.`;
-			return unknown('member-absent', `No member checks ${what} while ${first.name} is down.`, advice);
+			const state = first.profile?.draining ? 'drained' : 'down';
+			return unknown('member-absent', `No member checks ${what} while ${first.name} is ${state}.`, advice);
 		}
 		const advice = 'If this lasts, `poster-node alerts` shows the cause.';
 		return unknown('unconfirmed', `${first.name} has not confirmed that ${what} works.`, advice);
