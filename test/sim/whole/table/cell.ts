@@ -102,12 +102,14 @@ export function sendEpoch(cell: Cell): number {
 	const sharesFive = cell.provers && proofEpochsOf(cell) === PROOF_EPOCHS[cell.load];
 	const savedEpochs = cell.damage === 'dead-partition' && !sharesFive ? proofEpochsOf(cell) : 0;
 	const meshEnd = meshEndEpoch(cell) - savedEpochs;
-	if (mode === 'watch') return meshEndEpoch(cell) < CLOSE ? Math.max(OPEN + 4, meshEnd) : softwareEndEpoch(cell);
+	if (mode === 'watch') return meshEnd < CLOSE ? Math.max(OPEN + 4, meshEnd) : softwareEndEpoch(cell);
 	const turn = mode === 'standby' && !sendsFirst ? STANDBY_EPOCH : OPEN + 1;
 	// The damage is in the first of two batches, so a hold ends halfway, when the software has sent that one.
 	const hasTwoBatches = cell.provers && cell.program !== 'curio';
 	const halfway = hasTwoBatches ? (START_EPOCHS[cell.program] + softwareEndEpoch(cell)) / 2 : Infinity;
-	return Math.min(softwareEndEpoch(cell), Math.max(turn, Math.min(holdEndEpoch(cell), halfway), meshEnd));
+	// The mesh then needs only the proofs of the second batch, and may happen to make those in its first two rounds.
+	const neededEnd = cell.damage ? Math.min(meshEnd, Math.max(halfway, 2 * proofEpochsOf(cell))) : meshEnd;
+	return Math.min(softwareEndEpoch(cell), Math.max(turn, Math.min(holdEndEpoch(cell), halfway), neededEnd));
 }
 
 /** The mesh holds a batch that lacks sectors, as long as it expects a better one from the software. */

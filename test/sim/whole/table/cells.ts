@@ -74,6 +74,7 @@ const PAIR_CELLS = [
 	'attached/adapter-dies/20/lotus/overloaded/own-slow',
 	'attached/adapter-restarts/-3/lotus/in-margin/own-fast',
 	'attached/adapter-restarts/20/lotus/tight/own-fast/dead-partition',
+	'attached/adapter-restarts/45/lotus/overloaded/own-slow/bad-sector',
 	'attached/adapter-pauses/10/lotus/easy/own-too-slow',
 	'attached/adapter-pauses/20/lotus/in-margin/own-fast',
 	'attached/adapter-pauses/20/lotus/overloaded/own-fast',
