@@ -19,8 +19,9 @@ type Poster = Pick<Http, 'post'>;
 
 export class RpcClient {
 	readonly label: string;
-	/** This machine's address in the last call. */
+	/** The addresses of this machine and of the server in the last call. */
 	localAddress: string | undefined;
+	remoteAddress: string | undefined;
 	readonly http: Poster;
 	readonly #target: RpcTarget;
 	readonly #api: RpcApi;
@@ -53,6 +54,7 @@ export class RpcClient {
 		const json = rpcCall(`${this.#api.namespace}.${method}`, params);
 		const posted = await postJson({ url: this.#target.href, headers: this.headers, json, maxBytes }, signal, this.http);
 		this.localAddress = posted.localAddress;
+		this.remoteAddress = posted.remoteAddress;
 		if (posted.status === 401 || posted.status === 403) throw this.#badToken('refused the token');
 		return posted.body.toString();
 	}

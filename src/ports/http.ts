@@ -28,6 +28,7 @@ export interface Posted {
 	readonly body: Buffer<ArrayBuffer>;
 	/** This machine's address on the route to the server. */
 	readonly localAddress: string | undefined;
+	readonly remoteAddress?: string | undefined;
 }
 
 export class ResponseTooLarge extends Error {}

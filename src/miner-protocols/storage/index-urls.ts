@@ -14,6 +14,7 @@
 import { z } from 'zod';
 import { setBounded } from '../../domain/collections/bounded-map.ts';
 import { expected, isPosterError, PosterError } from '../../domain/errors.ts';
+import { limits } from '../../domain/limits.ts';
 import { bearer, parseRpcMessage, rpcCall } from '../../io/chain/rpc/json-rpc.ts';
 import { isLoopback } from '../listen.ts';
 import { postJson, type RpcClient } from '../rpc-client.ts';
@@ -23,7 +24,7 @@ import { minerStores } from './store-paths.ts';
 const WILDCARD_HOSTS = ['0.0.0.0', '[::]'];
 /** The loopback URLs whose answer is remembered. */
 const CONFIRMED_URLS = 1024;
-/** A firewall may drop the call, and a read waits for it. */
+/** The firewall of another machine may drop the call, and a read waits for it. */
 const ANSWER_MS = 3_000;
 
 export class IndexUrls {
@@ -55,12 +56,15 @@ export class IndexUrls {
 		const api = new URL(this.#api.label);
 		const url = new URL(text);
 		const path = url.pathname.replace(/\/$/, '');
-		if (!isLoopback(api.hostname) && api.hostname !== this.#api.localAddress) url.hostname = api.hostname;
+		const { localAddress, remoteAddress = api.hostname } = this.#api;
+		if (!isLoopback(remoteAddress) && remoteAddress !== localAddress) url.hostname = api.hostname;
 		if (url.origin === api.origin) return url.origin + path;
 		const isProgram = await this.#acceptsPowerlessToken(url.origin, signal);
 		if (isProgram) return url.origin + path;
-		// One listener serves the API and the process's own stores (`MinerHandler` in Lotus's node/rpc.go).
-		if (store !== undefined && store in (await minerStores(this.#api, signal))) return api.origin + path;
+		// One listener serves the API and the process's own stores (`MinerHandler` in Lotus's node/rpc.go). A gateway
+		// that has the API under a path of its own may send other paths elsewhere.
+		const isListener = store !== undefined && api.pathname.startsWith('/rpc/');
+		if (isListener && store in (await minerStores(this.#api, signal))) return api.origin + path;
 		if (isProgram === undefined) return url.origin + path;
 		throw new PosterError('adapter-unreachable', `no worker of ${this.#api.label} answers at ${url.origin}`, {
 			advice: 'Start that worker. If it runs, give it a --listen address that this machine reaches.',
@@ -77,7 +81,8 @@ export class IndexUrls {
 		if (isPosterError(token, 'adapter-protocol')) return undefined;
 		if (isPosterError(token)) throw token;
 		const headers = bearer(Buffer.from(token, 'base64').toString());
-		const post = { url: `${origin}/rpc/v0`, headers, json: rpcCall('Filecoin.Version', []), timeoutMs: ANSWER_MS };
+		const timeoutMs = isLoopback(new URL(origin).hostname) ? limits.adapterCallMs : ANSWER_MS;
+		const post = { url: `${origin}/rpc/v0`, headers, json: rpcCall('Filecoin.Version', []), timeoutMs };
 		const answer = await postJson(post, signal, this.#api.http).catch(expected);
 		if (isPosterError(answer)) return false;
 		return parseRpcMessage(answer.body.toString())?.error?.message.startsWith('missing permission') ?? false;

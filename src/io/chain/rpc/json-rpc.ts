@@ -54,7 +54,7 @@ export async function post(options: Post, signal: AbortSignal): Promise<Posted> 
 async function exchange(options: Post, signal: AbortSignal): Promise<Posted> {
 	// Node's agent ignores the signal while it waits for a proxy's tunnel.
 	const response = await raceSignal(send(options, signal), signal);
-	const { localAddress } = response.socket;
+	const { localAddress, remoteAddress } = response.socket;
 	const chunks: Buffer[] = [];
 	let length = 0;
 	for await (const chunk of response as AsyncIterable<Buffer>) {
@@ -70,6 +70,7 @@ async function exchange(options: Post, signal: AbortSignal): Promise<Posted> {
 		retryAfter: headers['retry-after'],
 		body: Buffer.concat(chunks),
 		localAddress,
+		remoteAddress,
 	};
 }
 

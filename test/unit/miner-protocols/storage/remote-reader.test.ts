@@ -24,6 +24,8 @@ interface Site {
 	/** The program's own process has the sector's store. */
 	readonly isOwnStore?: boolean;
 	readonly isCurio?: boolean;
+	/** What the API's host name resolves to. */
+	readonly remoteAddress?: string;
 }
 
 /** A reader on the machine 192.0.2.1, for a program at `api` that lists the sector at `indexUrl`. */
@@ -32,7 +34,7 @@ function readerOf(api: string, indexUrl: string, site: Site) {
 	const answer = ({ url, json, headers }) => {
 		const { origin } = new URL(url);
 		const isAdmin = JSON.stringify(headers).includes('Bearer admin');
-		if (isAdmin && (json.method === undefined || origin !== `http://${api}`)) {
+		if (isAdmin && (json.method === undefined || origin !== new URL(`http://${api}`).origin)) {
 			reads.push(url.replace('/remote/vanilla/single', ''));
 			return { status: 200 };
 		}
@@ -45,7 +47,8 @@ function readerOf(api: string, indexUrl: string, site: Site) {
 	const post = async (request) => {
 		const { status, ...fields } = answer(request) ?? assert.fail('connect ECONNREFUSED');
 		const json = JSON.stringify({ jsonrpc: '2.0', id: request.json.id, ...fields });
-		return { status, body: Buffer.from(Object.keys(fields).length > 0 ? json : ''), localAddress: '192.0.2.1' };
+		const body = Buffer.from(Object.keys(fields).length > 0 ? json : '');
+		return { status, body, localAddress: '192.0.2.1', remoteAddress: site.remoteAddress };
 	};
 	const rpc = new RpcClient({ ...parseApiInfo(`http://${api}`, 'v0'), token: 'admin' }, { post });
 	const reader = new RemoteReader(rpc, async () => ({ ok: true }), new ManualClock());
@@ -66,6 +69,17 @@ test("a loopback address in the index means lotus-miner's machine", async () => 
 		for (const here of ['127.0.0.1', '192.0.2.1'])
 			assert.deepEqual(await readsAt(here, `${url}/remote`), [new URL(url).origin]);
 	}
+});
+
+test("a host name of lotus-miner's API may stand for this machine", async () => {
+	const at = (remoteAddress: string) => readsAt('miner-1', 'http://127.0.0.1:3456/remote', { remoteAddress });
+	for (const here of ['192.0.2.1', '127.0.1.1', '::1']) assert.deepEqual(await at(here), ['http://127.0.0.1:3456']);
+	assert.deepEqual(await at('192.0.2.2'), ['http://miner-1:3456']);
+});
+
+test('a gateway that has the API under its own path gets the admin token at no other path', async () => {
+	const site: Site = { server: 'nothing', isOwnStore: true };
+	assert.deepEqual(await readsAt('gateway:8080/miner-1/rpc/v0', 'http://127.0.0.1:2345/remote', site), []);
 });
 
 test('any other HTTP address is used as it is, and the rest is ignored', async () => {
