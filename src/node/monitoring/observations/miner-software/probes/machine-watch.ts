@@ -142,8 +142,9 @@ export class MachineWatch {
 		const changedEpoch = worker.failedEpoch ?? Infinity;
 		const hasPaged = !worker.isUp && core.epoch() - changedEpoch >= limits.restartEpochs;
 		if (hasPaged && readWallMs !== undefined) return { ...worker, doubtedListMs: readWallMs };
-		if ((doubtedListMs ?? stoppedListMs) === undefined || !worker.isUp || worker.workerFor?.includes('winning'))
-			return worker;
+		// Lotus uses a worker that has both tasks only for WindowPoSt.
+		const provesOnlyBlocks = worker.workerFor?.join() === 'winning';
+		if ((doubtedListMs ?? stoppedListMs) === undefined || !worker.isUp || provesOnlyBlocks) return worker;
 		const notes = (miners ?? []).flatMap((miner) => otherSenderNotes(values, miner));
 		return notes.some(({ landedEpoch = -1 }) => landedEpoch > changedEpoch) ? undoubted : worker;
 	}
