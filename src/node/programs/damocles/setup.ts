@@ -22,6 +22,7 @@ import { rpcTargets } from '../../base/config/resolve/software-targets.ts';
 import { readNamedFile } from '../../base/home/files.ts';
 import { ignoredSectors } from '../common/ignored-sectors.ts';
 import {
+	hasConfig,
 	type ProgramSetup,
 	publishSetup,
 	recordsByMiner,
@@ -60,6 +61,8 @@ interface Reading extends Pick<ProgramSetup, 'configError'> {
 export function shareDamoclesSetups(ports: SetupPorts): void {
 	// By path. Each round reads a file once, however many miners it has.
 	let readings = new Map<string, Reading>();
+	// The miners whose ignored sectors this node has published without a config.
+	const reported = new Set<ActorId>();
 	ports.tasks.every('damocles-setup', limits.healthPollMaxMs, async (signal) => {
 		const before = readings;
 		readings = new Map();
@@ -67,9 +70,11 @@ export function shareDamoclesSetups(ports: SetupPorts): void {
 		for (const [miner, { configFile, miners, api }] of recordsByMiner(ports, 'damocles')) {
 			const isImplied = miners === null;
 			if (configFile === undefined || (isImplied && mayHaveOldCopy(ports))) {
-				// Without the file, this node can still report the ignored sectors, and their repair.
-				const { unindexed } = setupsIn(ports.values)('damocles', miner);
-				if (unindexed.size + ignoredSectors(ports, miner).size > 0) setups.set(miner, { setup: {}, api });
+				// If no member has the file, this node can still report the ignored sectors, and their repair.
+				const last = setupsIn(ports.values)('damocles', miner);
+				const hadSome = reported.delete(miner) || last.unindexed.size > 0;
+				if (ignoredSectors(ports, miner).size > 0) reported.add(miner);
+				if (!hasConfig(last) && (hadSome || reported.has(miner))) setups.set(miner, { setup: {}, api });
 				continue;
 			}
 			const reading = readings.get(configFile) ?? (await readConfig(ports, configFile, before.get(configFile)));
