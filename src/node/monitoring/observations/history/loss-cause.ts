@@ -73,7 +73,11 @@ function missCause(row: HistoryRow, time: DeadlineTime, events: readonly PastEve
 	// No warning lasted until the close, so the chain nodes may not have seen the epochs in which it was due.
 	const dueMs = time.closeMs - limits.atRiskEpochs * time.epochMs;
 	const late = events.filter(({ wallMs, endWallMs }) => wallMs < time.closeMs && endWallMs >= dueMs);
-	const outages = watchers.chainNodes.flatMap((name) => late.findLast((one) => stopsChainNode(one, name)) ?? []);
+	const outages = watchers.chainNodes.flatMap((name) => {
+		const faults = late.filter((one) => stopsChainNode(one, name));
+		// A later alarm may be a consequence, as a stalled head is of a dead full node.
+		return faults.find(({ code }) => code === 'member-down') ?? faults[0] ?? [];
+	});
 	if (outages.length === 0) return progressText(row);
 	const text = outages.map(({ summary }) => `${summary}.`).join(' ');
 	return watchers.isSending ? text : `No proof was on chain, and the mesh did not see why. ${text}`;

@@ -41,6 +41,7 @@ test('a miss without a warning is blamed only on its chain nodes, and only if th
 	const stallOf = (name) => event('chain-stalled', `Stalled: ${name}`, 70, 110, { nodes: ['a', 'c'] });
 	assert.equal(causeAmong([stallOf('a')]), 'Stalled: a.');
 	assert.equal(causeAmong([stallOf('c')]), causeAmong([]));
+	assert.equal(causeAmong([stallOf('a'), blindUntil(110)]), 'no full node.');
 	const stop = event(undefined, 'a was not running', 70, 110, { kind: 'node-stopped', nodes: ['a'] });
 	assert.equal(causeAmong([stop]), 'a was not running.');
 	assert.equal(causeAmong([stop, event('member-down', 'Down: a', 70, 110)]), 'Down: a.');
