@@ -70,7 +70,9 @@ test('the check on a public network', LONG, async (t) => {
 		NODE_OPTIONS: `--import=${import.meta.resolve('../support/fakes/published-test-key.ts')}`,
 		POSTER_TEST_PUBLISHED: bench.testParameters,
 		POSTER_NATIVE: join(home, 'worker'),
+		// That worker has no GPU code, so no card needs to be hidden from it.
 		POSTER_NATIVE_CUDA: join(home, 'worker'),
+		CUDA_VISIBLE_DEVICES: undefined,
 	};
 	const type = async (lines) => {
 		const options = { env, cwd: home };
