@@ -7,16 +7,17 @@
  */
 import { spawn } from 'node:child_process';
 import { addAbortListener } from 'node:events';
-import { extname, join } from 'node:path';
+import { basename, extname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { detachments } from '../../../mounts/index.ts';
-import type { Machine } from '../../../ports/machine.ts';
+import type { Trait } from '../../../ports/machine.ts';
 import type { ProbeAnswer, ProbeRequest, Probes } from './storage-probes.ts';
 
 /** Timeout of the process that looks at the paths. */
 const PATH_PROBE_PROCESS_MS = 120_000;
+const SEARCH_TIMEOUT_MS = PATH_PROBE_PROCESS_MS - limits.pathProbeMs;
 /** The extension is .ts in a checkout and .js in the published package. */
 const PROGRAM = join(import.meta.dirname, `storage-probes${extname(import.meta.filename)}`);
 /** Threads besides one per path, for the directories that a pattern matches. */
@@ -85,9 +86,30 @@ export async function probeStorage<Name extends keyof Probes>(
 	}
 }
 
-/** See `Machine.filesWith`. It can take long, because it may look into every cache folder. */
-export const filesWith: Machine['filesWith'] = (trait, paths, signal) =>
-	probeStorage('withTrait', [paths, trait], PATH_PROBE_PROCESS_MS - limits.pathProbeMs, signal);
+/**
+ * See `Machine.filesWith`. It may look into every cache folder, which takes longer than one probe may run in a large
+ * store. So it works in passes, and each goes on where the last one stopped.
+ */
+export async function filesWith(
+	trait: Trait,
+	paths: readonly string[],
+	signal: AbortSignal,
+	passMs: number = SEARCH_TIMEOUT_MS / 2,
+): Promise<readonly string[]> {
+	const found: (readonly string[])[] = [];
+	const plain = new Set<string>();
+	const from: Record<string, string> = {};
+	for (let left = paths; left.length > 0;) {
+		const answers = await probeStorage('withTrait', [left, trait, from, passMs], SEARCH_TIMEOUT_MS, signal);
+		for (const [i, path] of left.entries()) {
+			found.push(answers[i]?.found ?? []);
+			for (const name of answers[i]?.plain ?? []) plain.add(name);
+			from[path] = answers[i]?.next ?? '';
+		}
+		left = left.filter((path) => from[path] !== '');
+	}
+	return found.flat().filter((file) => !plain.has(basename(file)));
+}
 
 /** The paths that exist. One that hangs counts, because only a mounted path can hang. */
 export async function existingPaths(paths: readonly string[]): Promise<string[]> {

@@ -34,6 +34,15 @@ export interface Listing {
 	readonly failure: Failure | null;
 }
 
+interface Findings {
+	/** The files with the trait. */
+	readonly found: readonly string[];
+	/** The names of the sectors without it. */
+	readonly plain: readonly string[];
+	/** The first sector for which no time was left. */
+	readonly next?: string;
+}
+
 interface Trace {
 	readonly target: string;
 	/** The first part of the target that could not be looked up. */
@@ -101,12 +110,9 @@ const PROBES = {
 			}),
 		),
 
-	/** The files with this trait, of the sectors that have no copy without it. */
-	async withTrait(paths: readonly string[], trait: Trait): Promise<string[]> {
-		const plain = new Set<string>();
-		const found = await probeEach(paths, (path) => findTrait(path, trait, plain));
-		return found.flatMap((files) => files ?? []).filter((file) => !plain.has(basename(file)));
-	},
+	/** Searches each path for about `passMs`. It starts at the sector that `from` names for the path, or at the first. */
+	withTrait: (paths: readonly string[], trait: Trait, from: Readonly<Record<string, string>>, passMs: number) =>
+		probeEach(paths, (path) => findTrait(path, trait, from[path] ?? '', passMs)),
 
 	/** For each path, the name and size of one replica per miner, among the first `maxEntries` entries. */
 	sample: (paths: readonly string[], maxEntries: number) =>
@@ -154,12 +160,7 @@ function exists(path: string): Promise<boolean> {
 	);
 }
 
-/**
- * Returns the files with the trait, and adds the names of the path's other sectors to `plain`. After half of the timeout,
- * the remaining sectors count as plain.
- */
-async function findTrait(path: string, trait: Trait, plain: Set<string>): Promise<string[]> {
-	const until = performance.now() + request.timeoutMs / 2;
+async function findTrait(path: string, trait: Trait, from: string, passMs: number): Promise<Findings> {
 	const list = async (kind: string): Promise<Map<string, Dirent>> => {
 		const entries = await readdir(join(path, kind), { withFileTypes: true }).catch(() => []);
 		return new Map(entries.map((entry) => [entry.name, entry]));
@@ -167,17 +168,21 @@ async function findTrait(path: string, trait: Trait, plain: Set<string>): Promis
 	const [sealed, cache] = [await list('sealed'), await list('cache')];
 	const [update, updateCache] = [await list('update'), await list('update-cache')];
 	const hasTrait = trait === 'link' ? isLinkOutOfStores : lacksTAux;
-	const found: string[] = [];
 	// A Snap sector is proven from its updated files alone.
-	for (const [name, replica] of new Map([...sealed, ...update])) {
+	const replicas = [...new Map([...sealed, ...update])].filter(([name]) => name >= from);
+	replicas.sort(([a], [b]) => (a < b ? -1 : 1));
+	const until = performance.now() + passMs;
+	const found: string[] = [];
+	const plain: string[] = [];
+	for (const [i, [name, replica]] of replicas.entries()) {
+		if (i > 0 && performance.now() >= until) return { found, plain, next: name };
 		const folder = (update.has(name) ? updateCache : cache).get(name);
 		const entries = folder === undefined ? [replica] : [replica, folder];
 		const before = found.length;
-		for (const entry of entries)
-			if (performance.now() < until && (await hasTrait(entry))) found.push(join(entry.parentPath, name));
-		if (found.length === before) plain.add(name);
+		for (const entry of entries) if (await hasTrait(entry)) found.push(join(entry.parentPath, name));
+		if (found.length === before) plain.push(name);
 	}
-	return found;
+	return { found, plain };
 }
 
 /**

@@ -12,8 +12,14 @@ const filesOf = (store: string, number: number, [replica, cache] = ['sealed', 'c
 ];
 const SNAP: [string, string] = ['update', 'update-cache'];
 
-/** Creates the files and the links in a new folder, and searches its `paths`. */
-async function search(trait: Trait, paths: string[], files: string[], links: Record<string, string> = {}) {
+/** Creates the files and the links in a new folder, and searches its `paths`. A pass of 0 ms takes one sector. */
+async function search(
+	trait: Trait,
+	paths: string[],
+	files: string[],
+	links: Record<string, string> = {},
+	passMs?: number,
+) {
 	const root = temporaryFolder('poster-traits-');
 	const at = (name: string): string => {
 		mkdirSync(dirname(join(root, name)), { recursive: true });
@@ -21,7 +27,7 @@ async function search(trait: Trait, paths: string[], files: string[], links: Rec
 	};
 	for (const file of files) writeFileSync(at(file), 'x');
 	for (const [link, target] of Object.entries(links)) symlinkSync(join(root, target), at(link));
-	return (await filesWith(trait, paths.map(at), new AbortController().signal))
+	return (await filesWith(trait, paths.map(at), new AbortController().signal, passMs))
 		.map((file) => relative(root, file))
 		.sort();
 }
@@ -60,6 +66,16 @@ test('t_aux must be in the cache from which a sector is proven, in one of its co
 		),
 	];
 	assert.deepEqual(await search('no-t_aux', ['a', 'b'], files), ['a/cache/s-t01000-1', 'a/update-cache/s-t01000-4']);
+});
+
+test('a search that needs several passes misses no sector, and no copy that a later pass reaches', async () => {
+	const files = [
+		...[2, 9, 10].flatMap((number) => filesOf('a', number)),
+		...[1, 3, 4, 9].flatMap((number) => filesOf('b', number)),
+		...[filesOf('b', 1, SNAP), 'b/cache/s-t01000-3/t_aux', 'b/cache/s-t01000-9/t_aux'].flat(),
+	];
+	const expected = ['a/cache/s-t01000-10', 'a/cache/s-t01000-2', 'b/cache/s-t01000-4', 'b/update-cache/s-t01000-1'];
+	assert.deepEqual(await search('no-t_aux', ['a', 'b'], files, {}, 0), expected);
 });
 
 test('a node that stops does not wait for its search', async () => {
