@@ -5,11 +5,11 @@
  * stands for that machine. But the API may be behind an SSH tunnel or another forwarder, and any other port of that host
  * may then belong to a stranger.
  *
- * Invariant: for a loopback URL, the admin token goes only to the API, or to a server that has accepted a powerless token
- * of this lotus-miner. Curio cannot make such a token, so its other processes on a loopback address are trusted.
+ * Invariant: for a loopback URL, the admin token goes only to the API, or to a server that has accepted a token of this
+ * lotus-miner without permissions. Curio cannot make such a token, so its other processes on a loopback address are trusted.
  *
  * Example: lotus-miner's API is tunnelled to 127.0.0.1:12345, and it lists its own store at 127.0.0.1:2345. That port
- * belongs to another miner here, which refuses the powerless token. So the store is read through the tunnel.
+ * belongs to another miner here, which refuses that token. So the store is read through the tunnel.
  */
 import { z } from 'zod';
 import { setBounded } from '../../domain/collections/bounded-map.ts';
@@ -59,7 +59,7 @@ export class IndexUrls {
 		const { localAddress, remoteAddress = api.hostname } = this.#api;
 		if (!isLoopback(remoteAddress) && remoteAddress !== localAddress) url.hostname = api.hostname;
 		if (url.origin === api.origin) return url.origin + path;
-		const isProgram = await this.#acceptsPowerlessToken(url.origin, signal);
+		const isProgram = await this.#acceptsMinerToken(url.origin, signal);
 		if (isProgram) return url.origin + path;
 		// One listener serves the API and the process's own stores (`MinerHandler` in Lotus's node/rpc.go). A gateway
 		// that has the API under a path of its own may send other paths elsewhere.
@@ -76,7 +76,7 @@ export class IndexUrls {
 	 * cmd/lotus-worker/sealworker/rpc.go). A valid one without permissions gets a JSON-RPC error instead, and can do less
 	 * than a call without a token. Undefined if the program cannot make such a token.
 	 */
-	async #acceptsPowerlessToken(origin: string, signal: AbortSignal): Promise<boolean | undefined> {
+	async #acceptsMinerToken(origin: string, signal: AbortSignal): Promise<boolean | undefined> {
 		const token = await this.#api.call('AuthNew', [[]], z.base64(), signal).catch(expected);
 		if (isPosterError(token, 'adapter-protocol')) return undefined;
 		if (isPosterError(token)) throw token;

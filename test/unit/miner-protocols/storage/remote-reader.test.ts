@@ -42,7 +42,7 @@ function readerOf(api: string, indexUrl: string, site: Site) {
 		if (json.method === 'Filecoin.StorageLocal') return { status: 200, result: site.isOwnStore ? { a: '/a' } : {} };
 		if (json.method !== 'Filecoin.AuthNew') return { status: 200, result: [{ ID: 'a', BaseURLs: [indexUrl] }] };
 		assert.deepEqual(json.params, [[]]);
-		return site.isCurio ? rpcError(-32601, 'not found') : { status: 200, result: btoa('powerless') };
+		return site.isCurio ? rpcError(-32601, 'not found') : { status: 200, result: btoa('no-permissions') };
 	};
 	const post = async (request) => {
 		const { status, ...fields } = answer(request) ?? assert.fail('connect ECONNREFUSED');

@@ -5,7 +5,7 @@ import { RpcClient } from '../../../../../src/miner-protocols/rpc-client.ts';
 import { findWorkers } from '../../../../../src/node/programs/lotus-miner/worker-list.ts';
 
 const RESULTS = {
-	'Filecoin.AuthNew': btoa('powerless'),
+	'Filecoin.AuthNew': btoa('no-permissions'),
 	'Filecoin.WorkerStats': {},
 	'Filecoin.TaskTypes': { 'post/v0/windowproof': {} },
 };
