@@ -5,10 +5,11 @@
  */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
+import { expected, isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { PROGRAM_KINDS } from '../../../domain/program-kinds.ts';
-import { probeStorage } from '../../../io/native/storage/probe-storage.ts';
+import { filesWith } from '../../../io/native/storage/probe-storage.ts';
 import type { Http } from '../../../ports/http.ts';
 import { listText, minersText } from '../../../text/lists.ts';
 import type { Config } from '../../base/config/config.ts';
@@ -26,7 +27,7 @@ import {
 } from '../../monitoring/observations/miner-software/probes/software-faults.ts';
 import type { Worker } from '../../programs/common/workers.ts';
 import { PROGRAMS } from '../../programs/index.ts';
-import { type ExaminedNode, type Finding, type Findings, ok, warn } from './finding.ts';
+import { type ExaminedNode, type Finding, type Findings, ok, skip, warn } from './finding.ts';
 
 const MANUAL = 'docs/setup.md#the-miner-software';
 
@@ -86,6 +87,10 @@ async function checkEntry(record: Entry, http: Pick<Http, 'post'>, epoch: Promis
 	return findings.length > 0 ? findings : [ok(`${name} and its full node answer for ${subject}`)];
 }
 
+const UNFINISHED_SEARCH = skip(
+	'the search for files that the miner software ignores did not end in time; a running node completes it',
+);
+
 /** The alarm comes only when the software will skip a due sector. This also warns before an upgrade or a recovery. */
 async function checkIgnoredFiles(config: Config): Promise<Finding[]> {
 	const paths = config.storage?.paths ?? [];
@@ -93,7 +98,8 @@ async function checkIgnoredFiles(config: Config): Promise<Finding[]> {
 	const checks = [...programs]
 		.flatMap(({ ignores }) => ignores ?? [])
 		.map(async ({ trait, reason, advice }) => {
-			const files = await probeStorage('withTrait', [paths, trait]);
+			const files = await filesWith(trait, paths, AbortSignal.timeout(limits.pathProbeMs)).catch(expected);
+			if (isPosterError(files)) return UNFINISHED_SEARCH;
 			return files.length === 0 ? [] : warn(`${reason}: ${listText(files, 'files')}`, advice);
 		});
 	return (await Promise.all(checks)).flat();
