@@ -51,8 +51,9 @@ export interface Change {
 	readonly kind: 'fire' | 'resolve' | 'silence' | 'note';
 	/** The receipt to record once the change is carried out. */
 	readonly receipt: ReceiptBody;
-	/** This field and the next two are passed on to the `Notification`. */
+	/** This field and the next three are passed on to the `Notification`. */
 	readonly consequences?: readonly Incident[];
+	readonly leadId?: string;
 	readonly cause?: Incident | undefined;
 	readonly why?: Notification['why'];
 	/** The change is carried out only after it has been listed for this long without a break. */
@@ -148,7 +149,8 @@ export class Changes {
 		const lead = head && groupOf(head, unsilenced).cause;
 		if (isStillFiring(old)) {
 			const incident = lead === undefined ? old.incident : { ...headingOf(ledBy(lead, unsilenced), old), severity };
-			this.firing.push({ ...old, incident, consequences: unsilenced.filter((one) => one !== lead) });
+			const consequences = unsilenced.filter((one) => one !== lead);
+			this.firing.push({ ...old, incident, leadId: lead?.id, consequences });
 		}
 		const why = this.#reasonToResend(old, unsilenced, group);
 		if (why !== undefined && lead !== undefined) {
@@ -251,7 +253,7 @@ export class Changes {
 		const delayMs = lead.component === 'deadline' ? delays.settleMs / 3 : delays.settleMs;
 		// If the receiver takes no warnings, only the receipt is written.
 		if (isDowngraded && this.#minSeverity === 'critical') this.#recordOnly({ ...receipt, quiet: 'silenced' }, delayMs);
-		else this.list.push({ kind: 'fire', receipt, consequences, cause, why, delayMs, isHeld });
+		else this.list.push({ kind: 'fire', receipt, consequences, leadId: lead.id, cause, why, delayMs, isHeld });
 	}
 
 	/**

@@ -52,6 +52,8 @@ export interface Notification {
 	readonly status: 'firing' | 'resolved';
 	/** The lead, with the severity of the whole message. */
 	readonly incident: Incident;
+	/** The lead's own id. `incident` keeps the id of the first lead, by which the receiver knows the notification. */
+	readonly leadId?: string | undefined;
 	/** The other incidents of the message. In a resolve, those that are still open. */
 	readonly consequences?: readonly Incident[];
 	/** The ids of those that are faults of their own, and are shown with their fix. `withVerdicts` adds them. */
@@ -86,7 +88,7 @@ function forReader({ needsSudo }: Notification, text: string): string {
 export function withVerdicts(notification: Notification, { verdicts: all, stakesOf }: Judgment): Notification {
 	const { status, incident: lead, cause, consequences = [] } = notification;
 	if (status === 'resolved') return notification;
-	const group = [lead, ...consequences];
+	const group = incidentsIn(notification);
 	const hasAnyInGroup = (ids: readonly string[]): boolean => group.some(({ id }) => ids.includes(id));
 	// A verdict lists incidents by id: `causes` put its miner at risk, and `warnings` are the miner's others.
 	const affected = all.filter(({ causes, warnings }) => hasAnyInGroup([...causes, ...warnings]));
@@ -97,6 +99,11 @@ export function withVerdicts(notification: Notification, { verdicts: all, stakes
 	const fix = withRescue(repairOf(lead, consequences), endangered);
 	const separate = separateFaults({ cause: lead, consequences }).map(({ id }) => id);
 	return { ...notification, incident: { ...lead, ...figures, fix }, separate, verdicts };
+}
+
+/** The lead and its consequences, each under the id by which the verdicts know it. */
+function incidentsIn({ incident, leadId = incident.id, consequences = [] }: Notification): Incident[] {
+	return [{ ...incident, id: leadId }, ...consequences];
 }
 
 /**
@@ -177,8 +184,9 @@ export function bodyLines(notification: Notification): string[] {
 }
 
 /** Says what is lost and why, and what can still be lost. */
-function stakeLines({ incident, cause, consequences = [], verdicts = [] }: Notification): string[] {
-	const group = [incident, ...consequences];
+function stakeLines(notification: Notification): string[] {
+	const { incident, cause, verdicts = [] } = notification;
+	const group = incidentsIn(notification);
 	const losses = lossLines(incident, group);
 	const causes = cause === undefined ? [] : [`Caused by: ${headline(cause)}`];
 	// Next to a loss, "still safe" would read as a contradiction, so it is left out.

@@ -211,7 +211,7 @@ export class Notifier {
 	}
 
 	/** What to send for a change. It is empty if only the receipt changes. */
-	#notificationsFor({ kind, receipt, cause, why, consequences = [] }: Change, newest: Newest): Notification[] {
+	#notificationsFor({ kind, receipt, leadId, cause, why, consequences = [] }: Change, newest: Newest): Notification[] {
 		if (kind === 'note') return [];
 		const { incident, grownTo, updates } = receipt;
 		const old = newest.get(incident.id);
@@ -219,6 +219,7 @@ export class Notifier {
 		const notification: Notification = {
 			status: kind === 'fire' ? 'firing' : 'resolved',
 			incident,
+			leadId,
 			cause,
 			consequences,
 			why,

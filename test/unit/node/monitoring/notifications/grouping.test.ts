@@ -329,3 +329,22 @@ test('after the disk in the headline is repaired, a reminder still names each of
 	assert.deepEqual(await fixture.nextMessages(limits.alertRepeatEpochs + 20), ['critical storage-unavailable']);
 	assert.deepEqual([...new Set(notificationText(fixture.last[0]).match(/\/mnt\/\d/g))].sort(), others);
 });
+
+test("a reminder gives the new lead's time left, whether the first lead has ended or is only less urgent", async () => {
+	for (const kept of [['/mnt/2'], ['/mnt/1', '/mnt/2']]) {
+		const fixture = await AlertsFixture.settled();
+		const epochsLeft = { '/mnt/1': 60, '/mnt/2': 120 };
+		fixture.rate = (incident) => ({ ...incident, epochsLeft: epochsLeft[incident.subject] });
+		fixture.alarms.disks = [lostDisk('/mnt/1'), lostDisk('/mnt/2')];
+		await fixture.nextMessages();
+		assert.equal(fixture.last[0].incident.subject, '/mnt/1');
+
+		epochsLeft['/mnt/1'] = 960;
+		fixture.alarms.disks = kept.map((path) => lostDisk(path));
+		const { id } = fixture.shown().find(({ subject }) => subject === '/mnt/2');
+		const verdict = { miner: 'f01001', state: 'at-risk', powerBytes: 2 ** 40, epochsLeft: 120, leftMs: 3_600_000 };
+		fixture.verdicts = [{ ...verdict, causes: [id], warnings: [] }];
+		assert.deepEqual(await fixture.nextMessages(limits.alertRepeatEpochs + 20), ['critical storage-unavailable']);
+		assert.match(notificationText(fixture.last[0]), /f01001 is at risk: 1 TiB of power, 60 min left/);
+	}
+});
