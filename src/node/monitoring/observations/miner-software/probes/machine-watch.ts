@@ -54,7 +54,7 @@ export class MachineWatch {
 	async describe(
 		record: MinerSoftware,
 		servers: readonly Server[],
-		{ localStores, workers, readWallMs }: ProbedWorkers,
+		{ localStores, workers, readWallMs, missingProofs }: ProbedWorkers,
 		signal: AbortSignal,
 	): Promise<SharedMachine[]> {
 		const previousByAddress = new Map(
@@ -91,7 +91,13 @@ export class MachineWatch {
 			// A worker joins the list only once it has answered, because it may be in a network that we cannot reach.
 			const before = previousByAddress.get(address) ?? (isUp ? newMachine(address) : undefined);
 			if (before === undefined) return [];
-			const machine = { ...this.#withState(before, isUp), stores, workerFor: proofs ?? [] };
+			const isMissing = !isUp && readWallMs !== undefined && proofs?.some((kind) => missingProofs?.includes(kind));
+			const machine = {
+				...this.#withState(before, isUp),
+				...(isMissing && { downListMs: readWallMs, doubtedListMs: readWallMs }),
+				stores,
+				workerFor: proofs ?? [],
+			};
 			// One probe can fail by chance, and all fail if our own link is broken.
 			const hasStopped = !isUp && !before.isUp && servers.some((server) => server.problem === undefined);
 			const isNoted = hasStopped && readWallMs !== undefined && proofs?.includes('window');

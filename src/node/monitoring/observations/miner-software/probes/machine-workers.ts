@@ -52,6 +52,7 @@ export interface ProbedWorkers {
 	readonly workers: readonly ProbedWorker[];
 	/** When that list was read. */
 	readonly readWallMs?: number;
+	readonly missingProofs?: WorkerList['missingProofs'];
 }
 
 /** The workers whose death could cost something. One that has only empty stores, and makes no proofs, is left out. */
@@ -98,8 +99,8 @@ export function workersOf(
 	const isBesideProgram = isLoopback(host) || machine.addresses().includes(host);
 	const sectors = summaries.find(({ minerId }) => minerId === miner);
 	const isAddressable = ({ address }: Worker): boolean => isBesideProgram || !isLoopback(splitAddress(address).host);
-	const { localStores, readWallMs } = list;
-	return { localStores, readWallMs, workers: neededWorkers(list, sectors).filter(isAddressable) };
+	const { localStores, readWallMs, missingProofs } = list;
+	return { localStores, readWallMs, missingProofs, workers: neededWorkers(list, sectors).filter(isAddressable) };
 }
 
 export function probeWorkers(
@@ -128,7 +129,7 @@ export function probeWorkers(
  */
 export function withProbedWorkers(
 	setup: ProgramSetup,
-	machines: readonly Pick<SoftwareMachine, 'address' | 'isUp' | 'doubtedListMs'>[],
+	machines: readonly Pick<SoftwareMachine, 'address' | 'isUp' | 'doubtedListMs' | 'downListMs'>[],
 	sectors: Sectors,
 ): ProgramSetup {
 	const list = setup.workers;
@@ -142,8 +143,9 @@ export function withProbedWorkers(
 		// The program's built-in prover does not read other machines, so it is no help if sectors are stored there.
 		const hasBuiltin = hasRemoteSectors ? false : setup[kind].hasBuiltin;
 		const workerHosts = list.workers.flatMap(({ address, proofs }) => (proofs?.includes(kind) ? address : []));
-		if (list.missingProofs?.includes(kind)) return { hasBuiltin, otherWorkers: 0, workerHosts };
 		const probesOf = (address: string): typeof machines => machines.filter((one) => one.address === address);
+		const hasReturned = workerHosts.flatMap(probesOf).some((one) => one.isUp && one.downListMs === list.readWallMs);
+		if (list.missingProofs?.includes(kind) && !hasReturned) return { hasBuiltin, otherWorkers: 0, workerHosts };
 		const areAllWatched = !list.hiddenProofs?.includes(kind) && workerHosts.every((one) => probesOf(one).length > 0);
 		if (workerHosts.length === 0 || !areAllWatched) return { ...setup[kind], hasBuiltin };
 		const running = workerHosts.filter((address) =>

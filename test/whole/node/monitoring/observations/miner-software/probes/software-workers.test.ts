@@ -112,6 +112,24 @@ test(
 	},
 );
 
+for (const mode of ['shadow', 'standby'] as const) {
+	test(
+		`in ${mode} mode, lotus-miner's next proof also ends the page if \`doctor\` ran during the outage`,
+		LONG,
+		async () => {
+			using world = await start({ miners: [{ id: 1000, mode, deadlines: { 2: SECTORS } }] });
+			lotusOf(world).part('gpu').kill();
+			const { text } = await expectNext(world, 'critical miner-software-down');
+			await runDoctor(world, { missingProofs: ['window'] });
+			await world.epochs(4);
+			follow(world, text);
+			await expectNone(world, open - world.chain.height);
+			assert.deepEqual(await faultsAfterDeadline(world), []);
+			await expectNext(world, 'resolved miner-software-down');
+		},
+	);
+}
+
 test('standby still goes first if a storage worker dies while the page for a PoSt worker is open', LONG, async () => {
 	using world = await start({ miners: [{ id: 1000, mode: 'standby', deadlines: { 2: SECTORS } }] });
 	lotusOf(world).part('gpu').kill();
