@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { joinMesh } from '../../src/cli/commands/join.ts';
 import { editRoster } from '../../src/cli/roster/roster-edit.ts';
+import { secpAddress } from '../../src/codec/chain/address.ts';
 import { Ed25519Identity } from '../../src/io/identity/ed25519.ts';
 import { withChangedPeer } from '../../src/node/base/membership/roster-changes.ts';
 import { NOTHING_TO_DISCOVER, residentCli } from '../support/cli.ts';
@@ -46,6 +47,23 @@ test('a running node keeps parallel invitations, joins and edits', async (t) => 
 	await editRoster({ home }, { what: 'a join overtakes it', evolve, prepare: () => joinAs('late', late) });
 	const { peers } = await roster('show');
 	assert.ok(peers.some(({ name }) => name === 'late') && peers.some(({ site }) => site === 'oslo'));
+});
+
+test('a first sender never makes a miner active, also while the node is stopped', async () => {
+	const { roster, words } = await founded('first-sender');
+	const senderOf = (miner: string) => secpAddress(Buffer.alloc(65, miner));
+	const giveSender = (miner: string) => residentCli(...words(`miner sender ${miner} ${senderOf(miner)}`).slice(0, -1));
+	await roster('miner add f02000');
+	await roster('miner add f02001 --mode watch');
+	await roster('miner add f02002');
+	assert.match((await giveSender('f02000')).stdout, /f02000: standby/);
+	assert.match((await giveSender('f02001')).stdout, /f02001: active, unless you have set another mode/);
+
+	// With a peer, the mode must go through the running node.
+	await roster(add('a'));
+	const { hash } = await roster('show');
+	assert.match((await giveSender('f02002')).stderr, /no running node/);
+	assert.equal((await roster('show')).hash, hash);
 });
 
 test('a repeated edit makes no version, and keeps its released exit code', async () => {

@@ -51,6 +51,15 @@ export function signAgain(operator: Identity, signer: NodeId, bytes: Uint8Array)
 	return fields && seal(operator, { ...fields, version: Math.min(fields.version + 1, Number.MAX_SAFE_INTEGER) });
 }
 
+/** The name and the subject of a setting that this node has stored. It checked the signature before storing it. */
+export function topicOfStored(bytes: Uint8Array): Pick<SignedCommand, 'name' | 'subject'> | undefined {
+	return fieldsOf(bytes.subarray(SIGNATURE_BYTES));
+}
+
+function fieldsOf(payload: Uint8Array): z.infer<typeof Payload> | undefined {
+	return Payload.safeParse(decodeCbor(payload, limits.queryBytes, 'command')).data;
+}
+
 function seal(operator: Identity, fields: z.infer<typeof Payload>): Uint8Array {
 	const payload = encodeCbor(Payload.parse(fields));
 	return Buffer.concat([operator.sign(Buffer.concat([SIGNING_PREFIX, payload])), payload]);
@@ -65,7 +74,7 @@ function unseal(
 	const signed = Buffer.concat([SIGNING_PREFIX, payload]);
 	const signer = keys.find((id) => verifier.verify(id, signed, bytes.subarray(0, SIGNATURE_BYTES)));
 	if (signer === undefined || payload.length === 0) return undefined;
-	const fields = Payload.safeParse(decodeCbor(payload, limits.queryBytes, 'command')).data;
+	const fields = fieldsOf(payload);
 	return fields && { signer, fields };
 }
 

@@ -8,7 +8,7 @@ import type { MinerMode } from '../../../domain/modes/mode.ts';
 import type { Identity } from '../../../ports/identity.ts';
 import type { HomePaths } from '../../base/home/home.ts';
 import { readSettings, writeSettings } from '../../base/messaging/settings-file.ts';
-import { signCommand } from '../../base/messaging/signed-commands.ts';
+import { signCommand, topicOfStored } from '../../base/messaging/signed-commands.ts';
 import { MODE } from './miner-modes.ts';
 
 /** Replaces the home's settings. Members that join later learn the mode from this node. */
@@ -32,4 +32,10 @@ export async function addModes(
 	const sign = (miner: ActorId): Uint8Array =>
 		signCommand(operator, MODE, { subject: minerAddress(miner), value: setting, version: wallMs });
 	await writeSettings(paths, [...((await readSettings(paths)) ?? []), ...miners.map(sign)]);
+}
+
+/** Whether the operator has ever set the miner's mode, as far as the home of a stopped node knows. */
+export async function hasStoredMode(paths: HomePaths, miner: ActorId): Promise<boolean> {
+	const topics = ((await readSettings(paths)) ?? []).map(topicOfStored);
+	return topics.some((topic) => topic?.name === MODE.name && topic.subject === minerAddress(miner));
 }
