@@ -302,8 +302,9 @@ async function upgrade(): Promise<void> {
 async function giveBack(): Promise<void> {
 	await startMiner(first);
 	await type(first, 'sudo poster-node mode f01000 standby');
-	// The command is refused until the mesh has seen lotus-miner again.
-	await wait('shadow mode is set', () => type(first, 'sudo poster-node mode f01000 shadow').then(Boolean, () => false));
+	// Only a proof of lotus-miner would end the rescue, and the stand-in makes none. The stage `lotus` tests that way.
+	await assert.rejects(type(first, 'sudo poster-node mode f01000 shadow'), { code: 5 });
+	await type(first, 'sudo poster-node mode f01000 shadow --force');
 	await wait('the node drops its token', async () => (await heldPermissions()).length === 0);
 }
 
