@@ -75,7 +75,7 @@ function withMissingWorkers(
 	// worker, it loses only its blocks.
 	const lacksWindow = faults.some(({ sparesBlocks }) => sparesBlocks);
 	if (!lacksWindow) return { ...result, faults, minesBlocks: false };
-	const undoubted = probed.map(({ doubtedListMs: _, ...one }) => one);
+	const undoubted = probed.map(({ address, isUp, downListMs }) => ({ address, isUp, downListMs }));
 	const ifTrusted = withProbedWorkers(setups(record.program, miner), undoubted, sectors);
 	return { ...result, faults, state: 'down', isOnlyDoubted: missingWorker(ifTrusted, 'window') === undefined };
 }
