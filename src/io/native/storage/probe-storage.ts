@@ -111,6 +111,11 @@ export async function filesWith(
 	return found.flat().filter((file) => !plain.has(basename(file)));
 }
 
+/** For a command, whose user waits. Rejects `storage-probe` if the search takes longer than an ordinary probe. */
+export function quickFilesWith(trait: Trait, paths: readonly string[]): Promise<readonly string[]> {
+	return filesWith(trait, paths, AbortSignal.timeout(limits.pathProbeMs));
+}
+
 /** The paths that exist. One that hangs counts, because only a mounted path can hang. */
 export async function existingPaths(paths: readonly string[]): Promise<string[]> {
 	const found = await probeStorage('exist', [paths]);

@@ -9,7 +9,7 @@ import { expected, isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { PROGRAM_KINDS } from '../../../domain/program-kinds.ts';
-import { filesWith } from '../../../io/native/storage/probe-storage.ts';
+import { quickFilesWith } from '../../../io/native/storage/probe-storage.ts';
 import type { Http } from '../../../ports/http.ts';
 import { listText, minersText } from '../../../text/lists.ts';
 import type { Config } from '../../base/config/config.ts';
@@ -98,7 +98,7 @@ async function checkIgnoredFiles(config: Config): Promise<Finding[]> {
 	const checks = [...programs]
 		.flatMap(({ ignores }) => ignores ?? [])
 		.map(async ({ trait, reason, advice }) => {
-			const files = await filesWith(trait, paths, AbortSignal.timeout(limits.pathProbeMs)).catch(expected);
+			const files = await quickFilesWith(trait, paths).catch(expected);
 			if (isPosterError(files)) return UNFINISHED_SEARCH;
 			return files.length === 0 ? [] : warn(`${reason}: ${listText(files, 'files')}`, advice);
 		});
