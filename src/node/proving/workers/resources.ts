@@ -179,13 +179,13 @@ export function chooseMemoryMode(workload: Workload, machine: Machine): MemoryMo
 }
 
 /**
- * Only a card proves faster than a disk delivers the parameters. A sealer on the same machine may need their memory
- * later, even if it is free now.
+ * Only a card proves faster than a disk delivers the parameters. Lotus or a sealer may need their memory later, even if
+ * it is free now, so the operator must have granted it. Otherwise the page cache keeps them for as long as it can.
  */
 function mayPin(workload: Workload): boolean {
-	const gpus = builtInSlots(workload).filter(({ slot, types }) => slot.kind === 'gpu' && types.length > 0);
-	const isBesideSealer = gpus.some(({ slot }) => slot.lockDir !== undefined);
-	return gpus.length > 0 && !isBesideSealer && workload.config.proofs.engine !== 'stock';
+	const { prover, proofs } = workload.config;
+	const hasGpu = builtInSlots(workload).some(({ slot, types }) => slot.kind === 'gpu' && types.length > 0);
+	return hasGpu && prover?.memoryBytes !== undefined && proofs.engine !== 'stock';
 }
 
 /** The mode of one built-in slot on a machine that has chosen `mode`. */

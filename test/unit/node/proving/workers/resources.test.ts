@@ -67,7 +67,7 @@ test('resident parameters count once, however many slots use them', () => {
 
 test('a reserve slot counts in the low mode, so that the GPU keeps its fallback', () => {
 	assert.equal(checkResources(wanted(`slots = [${GPU}, { reserve = true }]`, [13]), withGb(128)), 'streaming');
-	assert.equal(checkResources(wanted(`slots = [${GPU}, {}]`, [13]), withGb(128)), 'pinned');
+	assert.equal(checkResources(wanted(`slots = [${GPU}, {}]`, [13]), withGb(128)), 'low');
 });
 
 test('a reserve slot fits beside one GPU in 32 GB, unless memory_bytes or the stock engine forbid it', () => {
@@ -91,9 +91,12 @@ test('small-sector slots and external provers need no memory for large sectors',
 /** What Linux leaves of 96 GiB. */
 const OF_96_GIB = { ...withGb(101), freeBytes: 98 * GB };
 
-test('a card beside its reserve slot keeps the parameters in 96 GiB, and has no rust-fil-proofs there', () => {
+test('a card beside its reserve slot can lock the parameters in 96 GiB, and has no rust-fil-proofs there', () => {
 	for (const type of [13, 14]) {
-		const gpu = { ...wanted(`slots = [${GPU}, { reserve = true }]`, [type]), winning: [type - 10] };
+		const gpu = {
+			...wanted(`slots = [${GPU}, { reserve = true }]\nmemory_bytes = "96 GiB"`, [type]),
+			winning: [type - 10],
+		};
 		const mode = checkResources(gpu, OF_96_GIB);
 		const [card, reserve] = gpu.config.prover.slots.map((slot) => modeOfSlot(gpu.config, slot, mode));
 		assert.deepEqual([card, reserve].map(memoryFields), [{ memory: 'resident', fallback: false }, { memory: 'low' }]);
@@ -102,18 +105,22 @@ test('a card beside its reserve slot keeps the parameters in 96 GiB, and has no 
 	}
 });
 
-test('parameters are pinned only for a card, in free memory that no sealer and no fallback needs', () => {
-	const mode = (prover, machine) => checkResources(wanted(prover, [13]), machine);
-	// A slot of 13.0 GB and 52.6 GB of points, in nine tenths of the free memory.
-	assert.equal(mode(`slots = [${GPU}]`, { ...withGb(96), freeBytes: 73 * GB }), 'pinned');
-	assert.equal(mode(`slots = [${GPU}]`, { ...withGb(96), freeBytes: 72 * GB }), 'low');
-	const fitsFallback = withGb(135);
-	assert.equal(mode(`slots = [${GPU}]`, fitsFallback), 'streaming');
-	assert.equal(mode(`slots = [${GPU}, ${GPU}]`, fitsFallback), 'pinned');
+test('parameters are pinned only for a card, in granted and free memory that no fallback needs', () => {
+	const mode = (slots, machine, granted = 'memory_bytes = "200 GiB"') =>
+		checkResources(wanted(`slots = ${slots}\n${granted}`, [13]), machine);
 	const small = withGb(96);
-	assert.equal(mode('slots = 1', small), 'low');
-	assert.equal(mode('slots = [{ kind = "gpu", lock_dir = "/tmp" }]', small), 'low');
-	assert.equal(mode(`slots = [${GPU}]\nmemory_mode = "low"`, small), 'low');
+	assert.equal(mode(`[${GPU}]`, small, ''), 'low');
+	// A slot of 13.0 GB and 52.6 GB of points, in nine tenths of the free and of the granted memory.
+	assert.equal(mode(`[${GPU}]`, { ...small, freeBytes: 73 * GB }), 'pinned');
+	assert.equal(mode(`[${GPU}]`, { ...small, freeBytes: 72 * GB }), 'low');
+	assert.equal(mode(`[${GPU}]`, small, 'memory_bytes = "68 GiB"'), 'pinned');
+	assert.equal(mode(`[${GPU}]`, small, 'memory_bytes = "67 GiB"'), 'low');
+	const fitsFallback = withGb(135);
+	assert.equal(mode(`[${GPU}]`, fitsFallback), 'streaming');
+	assert.equal(mode(`[${GPU}, ${GPU}]`, fitsFallback), 'pinned');
+	assert.equal(mode(`[${GPU}, {}]`, fitsFallback), 'pinned');
+	assert.equal(mode('1', small), 'low');
+	assert.equal(mode(`[${GPU}]\nmemory_mode = "low"`, small), 'low');
 });
 
 test('a slot’s filter still applies after a slot with a custom worker', () => {
