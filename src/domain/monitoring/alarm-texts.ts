@@ -125,7 +125,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	'chain-stalled': { title: 'A full node has stalled', fix: (a) => withStep({ step: 'sync' }, a.advice, a) },
 	'miner-unread': { title: "A member cannot read a miner's state", cause: unreadCause, fix: unreadFix },
 	'announcement-differs': { title: 'Chain nodes disagree about a deadline', cause: (a) => `${a.subject} announced other sectors or another challenge than the full node of ${a.reporter} shows.`, fix: (a) => withStep({ step: 'sync' }, `Compare the full nodes of ${a.subject} and ${a.reporter}, and resync the one that is behind or on a fork.`, a) },
-	'sender-refused': { title: 'A sender cannot submit proofs', fix: (a) => (a.component === 'caller-sender' ? a.advice : thenDoctor('tests the sender')(a)) },
+	'sender-refused': { title: 'A sender cannot submit proofs', fix: (a) => (a.component === 'caller-sender' || a.component === 'block' ? a.advice : thenDoctor('tests the sender')(a)) },
 	'submitter-fails': { title: 'A submitter cannot sign', fix: thenDoctor('tests the wallet and the full node') },
 
 	// Provers

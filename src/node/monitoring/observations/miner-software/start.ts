@@ -1,12 +1,12 @@
 /**
- * Starts to watch the miner software: its settings and, for each miner that is not active, its progress in the open
- * deadline, its funds and its recoveries. software-watch.ts starts the probes separately.
+ * Starts to watch the miner software: its settings, its keys and, for each miner that is not active, its progress in the
+ * open deadline, its funds and its recoveries. software-watch.ts starts the probes separately.
  */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ChainView } from '../../../../core/api.ts';
 import { expected } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
-import { sendsNothing, softwareProves } from '../../../../domain/modes/mode.ts';
+import { softwareProves } from '../../../../domain/modes/mode.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import { servedMinerIds } from '../../../base/config/served-miners.ts';
 import type { Needs } from '../../../base/node-base.ts';
@@ -44,10 +44,10 @@ export function watchMinerSoftware(
 	// the miner software.
 	tasks.onChange('callers', limits.requestCheckMs, () => {
 		const miners = servedMinerIds(roster(), core.self);
-		const views = miners
+		const followed = miners
 			.flatMap((miner): ChainView | never[] => core.chainView(miner) ?? [])
-			.filter(({ mode }) => softwareProves(mode?.mode))
 			.filter(({ miner }) => core.hasRole('chain', miner));
+		const views = followed.filter(({ mode }) => softwareProves(mode?.mode));
 		// Unlike `views`, `notActive` also has the miners whose state or mode is unknown for now. They keep their alarms.
 		const isActive = (view: ChainView | undefined): boolean =>
 			view !== undefined && (view.mode?.mode ?? 'active') === 'active';
@@ -58,9 +58,8 @@ export function watchMinerSoftware(
 		const { head } = chain.follower;
 		if (head === undefined || head === lastHead) return;
 		lastHead = head;
-		const paidBySoftware = views.filter(({ mode }) => sendsNothing(mode?.mode));
 		void tasks.run('callers/mpool', () => watch.readMpool(views, head));
-		void tasks.run('callers/funds', () => funds.update(paidBySoftware, head.key));
+		void tasks.run('callers/funds', () => funds.update(followed, head.key));
 		for (const state of miners.flatMap((miner) => observers.health.state(miner) ?? [])) {
 			// A failed read is repeated at the next head.
 			void tasks.run(`callers/skips/${minerAddress(state.miner)}`, async () => {

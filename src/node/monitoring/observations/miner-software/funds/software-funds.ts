@@ -1,6 +1,7 @@
 /**
  * Raises `sender-refused` if the miner software could not sign or pay for a proof now, so that the operator can act before
- * the next deadline. Each program's rules for paying are in programs/.
+ * the next deadline. Each program's rules for paying are in programs/. In standby and active mode the mesh sends what
+ * is missing, so only the key for blocks is checked.
  *
  * Invariant: a failed read of the chain neither raises nor clears the alarm.
  *
@@ -13,12 +14,14 @@
  */
 import { minerAddress } from '../../../../../codec/chain/address.ts';
 import type { ChainView } from '../../../../../core/api.ts';
-import type { TipSetKey } from '../../../../../domain/chain/chain.ts';
+import type { MinerInfo, TipSetKey } from '../../../../../domain/chain/chain.ts';
 import { expected, isPosterError } from '../../../../../domain/errors.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
 import { limits } from '../../../../../domain/limits.ts';
+import { sendsNothing } from '../../../../../domain/modes/mode.ts';
 import type { Facts } from '../../../../../domain/monitoring/alarms.ts';
 import type { Challenge } from '../../../../../domain/work.ts';
+import type { RpcTarget } from '../../../../../miner-protocols/rpc-client.ts';
 import type { Needs } from '../../../../base/node-base.ts';
 import type { Accounts, PaymentFault, Program } from '../../../../programs/common/program.ts';
 import { setupsIn } from '../../../../programs/common/setup.ts';
@@ -34,11 +37,19 @@ const CHECK_EPOCHS = 4;
 
 type Sources = SoftwareSources & Needs<'settings'>;
 
+interface Checked {
+	readonly epoch: number;
+	/** The result holds only while this stays the same. */
+	readonly mustPay: boolean;
+	/** Null if the software can sign and pay. */
+	readonly facts: Facts<'sender-refused'> | null;
+}
+
 export class SoftwareFunds {
 	readonly #sources: Sources;
 	readonly #accounts: AccountReader;
-	/** Each miner's last completed check, until it is no longer watched. `facts` is null if the software can pay. */
-	readonly #checked = new Map<ActorId, { readonly epoch: number; readonly facts: Facts<'sender-refused'> | null }>();
+	/** Each miner's last completed check. */
+	readonly #checked = new Map<ActorId, Checked>();
 	/** The last epoch in which a check found that the miner's software could not pay. */
 	readonly #unpaidEpochs = new Map<ActorId, number>();
 
@@ -49,14 +60,15 @@ export class SoftwareFunds {
 
 	/** Call this at every head. A failed read keeps the last result. */
 	async update(views: readonly ChainView[], at: TipSetKey): Promise<void> {
-		for (const miner of this.#checked.keys())
-			if (!views.some((view) => view.miner === miner)) this.#checked.delete(miner);
+		for (const [miner, { mustPay }] of this.#checked)
+			if (!views.some((view) => view.miner === miner && softwarePays(view) === mustPay)) this.#checked.delete(miner);
 		// All miners are checked in the same epochs, so that one rise of the base fee raises their alarms together.
 		const roundOf = (epoch: number): number => Math.floor(epoch / CHECK_EPOCHS);
 		const due = views.filter(({ miner, epoch }) => roundOf(epoch) !== roundOf(this.#checked.get(miner)?.epoch ?? -1));
 		for (const view of due) {
 			const facts = await this.#check(view, at).catch(expected);
-			if (facts !== undefined && !isPosterError(facts)) this.#checked.set(view.miner, { epoch: view.epoch, facts });
+			if (facts === undefined || isPosterError(facts)) continue;
+			this.#checked.set(view.miner, { epoch: view.epoch, mustPay: softwarePays(view), facts });
 		}
 		const faults = this.#checked.values().flatMap(({ facts }) => (facts ? [facts] : []));
 		// A low limit, low funds and unsent proofs need different repairs, so one that follows another is a new incident.
@@ -74,6 +86,7 @@ export class SoftwareFunds {
 		const state = health.state(view.miner);
 		if (state === undefined) return undefined;
 		const { program, setup } = findSoftware(members.list(), setupsIn(values), view.miner);
+		if (!softwarePays(view)) return setup.isMiningOff ? null : this.#blockKeyFault(view, program, state.info, at);
 		const [accounts, reserved, senders] = await Promise.all([
 			this.#accounts.read(view, state.info, at),
 			this.#accounts.ids(setup.reserved, at),
@@ -83,7 +96,7 @@ export class SoftwareFunds {
 			({ partitions }) => partitions.filter(({ live }) => live.size > 0).length,
 		);
 		const fault =
-			(await this.#keyFault(view.miner, program, accounts)) ??
+			(await this.#proofKeyFault(view.miner, program, accounts)) ??
 			program.paymentFault({
 				...accounts,
 				setup: { ...setup, reserved, ...(senders && { senders }) },
@@ -99,32 +112,63 @@ export class SoftwareFunds {
 		return { ...fault, advice, component: 'caller-sender', miner: minerAddress(view.miner) };
 	}
 
-	/**
-	 * A full node of ours needs none of the miner's keys. But if the software's entry names the same one, that software
-	 * signs there. We ask that very wallet, because the denial may have come from a fallback.
-	 */
-	async #keyFault(
+	/** A proof can be sent from any of the miner's addresses. */
+	async #proofKeyFault(
 		miner: ActorId,
 		program: Program,
 		{ owner, worker, controls }: Accounts,
 	): Promise<PaymentFault | null> {
-		const { settings, chain } = this.#sources;
+		const daemon = this.#signingDaemon(miner, program);
 		const accounts = [worker, owner, ...controls];
-		if (program.hasOwnSigner || !this.#accounts.areAllDenied(accounts)) return null;
-		const record = settings.current.minerSoftware?.find(({ miners }) => miners.includes(miner));
-		const [daemon] = record === undefined ? [] : targetsOf(record).fullNodes;
 		const keys = accounts.flatMap(({ address, key }) => (key === address ? [] : key));
-		if (daemon === undefined || keys.length === 0) return null;
-		const answers = await Promise.all(keys.map((key) => chain.walletHasAt(daemon.href, key).catch(expected)));
-		const hadNoKey = this.#checked.get(miner)?.facts?.code === 'wallet-no-key';
-		if (!answers.every((answer) => (isPosterError(answer) ? hadNoKey : answer === false))) return null;
+		if (daemon === undefined || keys.length === 0 || !this.#accounts.areAllDenied(accounts)) return null;
+		if (!(await this.#lacksAll(miner, daemon, keys))) return null;
 		const { host } = new URL(daemon.label);
 		return {
 			code: 'wallet-no-key',
 			sender: worker.address,
 			reason: `${program.name} cannot sign a proof or a block. The wallet of its full node on ${host} has no key of the miner's worker, owner or control addresses.`,
-			advice: `Import the miner's keys into the full node on ${host}, beginning with that of the worker ${worker.key}. If ${program.name} uses another full node now, correct full_nodes in its [[miner_software]] entry.`,
+			advice: importAdvice(program, host, worker.key),
 		};
+	}
+
+	/** Only the worker signs blocks. */
+	async #blockKeyFault(
+		{ miner, epoch }: ChainView,
+		program: Program,
+		{ worker }: MinerInfo,
+		at: TipSetKey,
+	): Promise<Facts<'sender-refused'> | null> {
+		const daemon = this.#signingDaemon(miner, program);
+		if (daemon === undefined) return null;
+		const key = await this.#accounts.keyAddress(worker, epoch, at);
+		if (key === worker || !(await this.#lacksAll(miner, daemon, [key]))) return null;
+		const { host } = new URL(daemon.label);
+		return {
+			component: 'block',
+			miner: minerAddress(miner),
+			code: 'wallet-no-key',
+			sender: worker,
+			title: `${program.name} mines no blocks`,
+			reason: `${program.name} cannot sign a block. The wallet of its full node on ${host} has no key of the miner's worker.`,
+			advice: importAdvice(program, host, key),
+		};
+	}
+
+	/** The full node whose wallet signs for the software, according to its entry. */
+	#signingDaemon(miner: ActorId, { hasOwnSigner }: Program): RpcTarget | undefined {
+		const record = this.#sources.settings.current.minerSoftware?.find(({ miners }) => miners.includes(miner));
+		return hasOwnSigner || record === undefined ? undefined : targetsOf(record).fullNodes[0];
+	}
+
+	/**
+	 * Asks that very wallet, because our fallbacks need none of the miner's keys. This is false if the daemon is none of
+	 * our full nodes. A failed call keeps the last result.
+	 */
+	async #lacksAll(miner: ActorId, { href }: RpcTarget, keys: readonly string[]): Promise<boolean> {
+		const answers = await Promise.all(keys.map((key) => this.#sources.chain.walletHasAt(href, key).catch(expected)));
+		const hadNoKey = this.#checked.get(miner)?.facts?.code === 'wallet-no-key';
+		return answers.every((answer) => (isPosterError(answer) ? hadNoKey : answer === false));
 	}
 
 	/**
@@ -164,6 +208,14 @@ export class SoftwareFunds {
 		const margin = summary && open && usualMargin(history, summary, open);
 		return margin !== undefined && close - epoch > Math.max(margin - CHECK_EPOCHS, limits.atRiskEpochs);
 	}
+}
+
+function softwarePays({ mode }: ChainView): boolean {
+	return sendsNothing(mode?.mode);
+}
+
+function importAdvice({ name }: Program, host: string, workerKey: string): string {
+	return `Import the miner's keys into the full node on ${host}, beginning with that of the worker ${workerKey}. If ${name} uses another full node now, correct full_nodes in its [[miner_software]] entry.`;
 }
 
 /** The open deadline, if it lacks proofs that the program would not send again by itself. */

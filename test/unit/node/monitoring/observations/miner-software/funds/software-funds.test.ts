@@ -23,6 +23,7 @@ function watch(
 		partitions = 1,
 		daemon = 'other:1234',
 		ownWallet = wallet,
+		mode = 'watch',
 	} = {},
 ) {
 	let epoch = 0;
@@ -58,7 +59,8 @@ function watch(
 	const check = async () => {
 		epoch += 4;
 		const challenges = [{ challenge: { close: 60 }, due: [{}], posted: Bitfield.empty }];
-		await funds.update([{ miner: 1000, epoch, baseFee, challenges, sender: { address: 'f01000' } }], []);
+		const view = { miner: 1000, mode: { mode }, epoch, baseFee, challenges, sender: { address: 'f01000' } };
+		await funds.update([view], []);
 		const [facts] = raised.values();
 		return facts && `${facts.severity ?? 'critical'} ${facts.sender}`;
 	};
@@ -75,6 +77,11 @@ for (const [name, expected, ...setup] of [
 	['Lotus on our full node, which has only a control key', undefined, 'lotus', DEFAULTS, { f03: 100 }, { wallet: ['f03'], daemon: 'ours:1234' }],
 	['Lotus on our first full node, while we follow one without keys', undefined, 'lotus', DEFAULTS, { f03: 100 }, { wallet: [], ownWallet: ['f02'], daemon: 'ours:1234' }],
 	['Lotus on our full node, whose wallet we may not ask', undefined, 'lotus', DEFAULTS, { f03: 100 }, { wallet: null, daemon: 'ours:1234' }],
+	['Lotus without funds in standby', undefined, 'lotus', DEFAULTS, {}, { mode: 'standby', daemon: 'ours:1234' }],
+	['Lotus in active mode, with only a control key', 'critical f02', 'lotus', DEFAULTS, {}, { mode: 'active', wallet: ['f03'], daemon: 'ours:1234' }],
+	["Lotus in active mode, with only the worker's key", undefined, 'lotus', DEFAULTS, {}, { mode: 'active', wallet: ['f02'], daemon: 'ours:1234' }],
+	["Lotus in active mode, on another full node than the mesh's", undefined, 'lotus', DEFAULTS, {}, { mode: 'active', wallet: [] }],
+	['Lotus in active mode, without keys and without mining', undefined, 'lotus', { ...DEFAULTS, isMiningOff: true }, {}, { mode: 'active', wallet: [], daemon: 'ours:1234' }],
 	['Damocles on our full node, which needs no key', undefined, 'damocles', {}, { f03: 100 }, { wallet: [], daemon: 'ours:1234' }],
 	['Curio with one poor control address of two', 'critical f04', 'curio', DEFAULTS, { f03: 100, f04: 2 }],
 	['Curio that reserves its poor control address for sealing', undefined, 'curio', { ...DEFAULTS, reserved: ['key-f04'] }, { f03: 100, f04: 2 }],

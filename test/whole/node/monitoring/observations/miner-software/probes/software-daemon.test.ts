@@ -5,8 +5,8 @@ import { complete, expectNext, expectNone, layoutOf, SECTORS } from '../../../..
 import { World } from '../../../../../../sim/whole/world.ts';
 
 /** The mesh uses the same full node as lotus-miner. */
-async function start(): Promise<World> {
-	const miners = [{ id: 1000, mode: 'shadow' as const, deadlines: { 20: SECTORS } }];
+async function start(mode = 'shadow'): Promise<World> {
+	const miners = [{ id: 1000, mode, deadlines: { 20: SECTORS } }];
 	const world = await World.create(
 		layoutOf([{ ...complete('one'), hasRecord: true }], { miners, caller: 'lotus', epochMs: 4_000 }),
 	);
@@ -39,3 +39,15 @@ test('a daemon that has lost the keys pages, and the miner is at risk until they
 	await expectNext(world, 'resolved sender-refused');
 	await world.untilHealthy();
 });
+
+for (const mode of ['standby', 'active'])
+	test(`in ${mode} mode, a daemon that has lost the keys pages for the blocks, and the miner stays safe`, async () => {
+		using world = await start(mode);
+		const [host] = world.chain.fullNodes;
+		host.answers = { WalletHas: { result: false } };
+		const { text } = await expectNext(world, 'critical sender-refused');
+		assert.match(text, /mines no blocks.*Import the miner's keys/s);
+		assert.equal((await world.verdicts())[0].state, 'safe');
+		host.answers = {};
+		await expectNext(world, 'resolved sender-refused');
+	});
