@@ -49,8 +49,8 @@ test('a running node keeps parallel invitations, joins and edits', async (t) => 
 	assert.ok(peers.some(({ name }) => name === 'late') && peers.some(({ site }) => site === 'oslo'));
 });
 
-test('a first sender never makes a miner active, also while the node is stopped', async () => {
-	const { roster, words } = await founded('first-sender');
+test('a first sender never makes a miner active, also while the node is stopped', async (t) => {
+	const { home, roster, words } = await founded('first-sender');
 	const senderOf = (miner: string) => secpAddress(Buffer.alloc(65, miner));
 	const giveSender = (miner: string) => residentCli(...words(`miner sender ${miner} ${senderOf(miner)}`).slice(0, -1));
 	await roster('miner add f02000');
@@ -58,6 +58,11 @@ test('a first sender never makes a miner active, also while the node is stopped'
 	await roster('miner add f02002');
 	assert.match((await giveSender('f02000')).stdout, /f02000: standby/);
 	assert.match((await giveSender('f02001')).stdout, /f02001: active, unless you have set another mode/);
+	const node = nodeProcess(t, home);
+	await node.started;
+	const modeOf = async (miner: string) => (await roster(`miner show ${miner}`)).mode;
+	assert.deepEqual([await modeOf('f02000'), await modeOf('f02001')], ['standby', 'watch']);
+	await node.stop();
 
 	// With a peer, the mode must go through the running node.
 	await roster(add('a'));

@@ -52,7 +52,7 @@ export function signAgain(operator: Identity, signer: NodeId, bytes: Uint8Array)
 }
 
 /** The name and the subject of a setting that this node has stored. It checked the signature before storing it. */
-export function topicOfStored(bytes: Uint8Array): Pick<SignedCommand, 'name' | 'subject'> | undefined {
+export function nameAndSubjectOf(bytes: Uint8Array): Pick<SignedCommand, 'name' | 'subject'> | undefined {
 	return fieldsOf(bytes.subarray(SIGNATURE_BYTES));
 }
 

@@ -8,7 +8,7 @@ import type { MinerMode } from '../../../domain/modes/mode.ts';
 import type { Identity } from '../../../ports/identity.ts';
 import type { HomePaths } from '../../base/home/home.ts';
 import { readSettings, writeSettings } from '../../base/messaging/settings-file.ts';
-import { signCommand, topicOfStored } from '../../base/messaging/signed-commands.ts';
+import { nameAndSubjectOf, signCommand } from '../../base/messaging/signed-commands.ts';
 import { MODE } from './miner-modes.ts';
 
 /** Replaces the home's settings. Members that join later learn the mode from this node. */
@@ -36,6 +36,6 @@ export async function addModes(
 
 /** Whether the operator has ever set the miner's mode, as far as the home of a stopped node knows. */
 export async function hasStoredMode(paths: HomePaths, miner: ActorId): Promise<boolean> {
-	const topics = ((await readSettings(paths)) ?? []).map(topicOfStored);
-	return topics.some((topic) => topic?.name === MODE.name && topic.subject === minerAddress(miner));
+	const settings = ((await readSettings(paths)) ?? []).map(nameAndSubjectOf);
+	return settings.some((one) => one?.name === MODE.name && one.subject === minerAddress(miner));
 }
