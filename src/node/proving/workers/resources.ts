@@ -184,8 +184,9 @@ export function chooseMemoryMode(workload: Workload, machine: Machine): MemoryMo
  */
 function mayPin(workload: Workload): boolean {
 	const { prover, proofs } = workload.config;
-	const hasGpu = builtInSlots(workload).some(({ slot, types }) => slot.kind === 'gpu' && types.length > 0);
-	return hasGpu && prover?.memoryBytes !== undefined && proofs.engine !== 'stock';
+	const gpus = builtInSlots(workload).filter(({ slot, types }) => slot.kind === 'gpu' && types.length > 0);
+	const isBesideSealer = gpus.some(({ slot }) => slot.lockDir !== undefined);
+	return prover?.memoryBytes !== undefined && gpus.length > 0 && !isBesideSealer && proofs.engine !== 'stock';
 }
 
 /** The mode of one built-in slot on a machine that has chosen `mode`. */

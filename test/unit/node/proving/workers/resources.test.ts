@@ -120,6 +120,7 @@ test('parameters are pinned only for a card, in granted and free memory that no 
 	assert.equal(mode(`[${GPU}, ${GPU}]`, fitsFallback), 'pinned');
 	assert.equal(mode(`[${GPU}, {}]`, fitsFallback), 'pinned');
 	assert.equal(mode('1', small), 'low');
+	assert.equal(mode('[{ kind = "gpu", lock_dir = "/tmp" }]', small), 'low');
 	assert.equal(mode(`[${GPU}]\nmemory_mode = "low"`, small), 'low');
 });
 

@@ -41,9 +41,9 @@ interface Key {
 	readonly isInWallet: boolean;
 }
 
-interface KnownKey extends Pick<Key, 'key'> {
-	/** Whether our wallet had the key when it last answered. */
-	walletAnswer?: boolean;
+interface KnownKey extends Key {
+	/** The wallet's last answer was "no". */
+	readonly isDenied: boolean;
 	readonly askedEpoch: number;
 	readonly pauseEpochs: number;
 }
@@ -104,7 +104,7 @@ export class AccountReader {
 
 	/** True if our full node's wallet has denied the key of each of these accounts. */
 	areAllDenied(accounts: readonly Account[]): boolean {
-		return accounts.every(({ address, key }) => key === address || this.#keys.get(address)?.walletAnswer === false);
+		return accounts.every(({ address, key }) => key === address || this.#keys.get(address)?.isDenied);
 	}
 
 	/** Resolves addresses to ID addresses, and leaves out those that the chain does not know. */
@@ -113,27 +113,24 @@ export class AccountReader {
 		return ids.filter((id) => id !== undefined);
 	}
 
-	/** Resolves an ID address. Returns it unchanged if the account has no key address. */
-	async keyAddress(id: string, epoch: number, at: TipSetKey): Promise<string> {
-		const cached = this.#keys.get(id);
-		// If the last lookup found no key, the entry has the ID address instead, and holds only until its pause is over.
-		if (cached !== undefined && (cached.key !== id || epoch - cached.askedEpoch < cached.pauseEpochs))
-			return cached.key;
-		const key = (await unlessRefused(this.#chain.accountKey(id, at))) ?? id;
-		const pauseEpochs = Math.min(MAX_KEY_RETRY_EPOCHS, 4 * (cached?.pauseEpochs ?? 1));
-		setBounded(this.#keys, id, { key, askedEpoch: epoch, pauseEpochs }, MAX_ACCOUNTS);
-		return key;
-	}
-
 	/** Resolves an ID address, and asks our wallet for its key. If the wallet cannot be asked, its last answer stays. */
 	async #keyOf(id: string, epoch: number, at: TipSetKey): Promise<Key> {
-		const key = await this.keyAddress(id, epoch, at);
+		const cached = this.#keys.get(id);
+		// If the last lookup found no key, the entry has the ID address instead, and holds only until its pause is over.
+		const isCacheValid = cached !== undefined && (cached.key !== id || epoch - cached.askedEpoch < cached.pauseEpochs);
+		const key = isCacheValid ? cached.key : ((await unlessRefused(this.#chain.accountKey(id, at))) ?? id);
+
 		const mayAskWallet = key !== id && epoch - this.#refusedEpoch >= WALLET_RETRY_EPOCHS;
 		const answer = mayAskWallet ? await this.#chain.walletHas(key).catch(expected) : undefined;
 		if (isPosterError(answer, 'chain-permission')) this.#refusedEpoch = epoch;
-		const known = this.#keys.get(id);
-		if (known !== undefined && typeof answer === 'boolean') known.walletAnswer = answer;
-		return { key, isInWallet: known?.walletAnswer === true };
+		const found = { key, isInWallet: typeof answer === 'boolean' ? answer : cached?.isInWallet === true };
+
+		const isDenied = typeof answer === 'boolean' ? !answer : cached?.isDenied === true;
+
+		const pauseEpochs = Math.min(MAX_KEY_RETRY_EPOCHS, 4 * (cached?.pauseEpochs ?? 1));
+		const lastLookup = isCacheValid ? cached : { askedEpoch: epoch, pauseEpochs };
+		setBounded(this.#keys, id, { ...lastLookup, ...found, isDenied }, MAX_ACCOUNTS);
+		return found;
 	}
 
 	/**
