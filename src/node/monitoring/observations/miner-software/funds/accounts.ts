@@ -81,7 +81,7 @@ export class AccountReader {
 		for (const address of new Set([worker, owner, ...controlAddresses])) {
 			const [{ balance, nonce }, key] = await Promise.all([
 				this.#chain.actor(address, at),
-				this.#keyOf(address, epoch, at),
+				this.keyOf(address, epoch, at),
 			]);
 			found.push({ address, balance, nonce, ...key });
 		}
@@ -103,7 +103,7 @@ export class AccountReader {
 	}
 
 	/** True if our full node's wallet has denied the key of each of these accounts. */
-	areAllDenied(accounts: readonly Account[]): boolean {
+	areAllDenied(accounts: readonly Pick<Account, 'address' | 'key'>[]): boolean {
 		return accounts.every(({ address, key }) => key === address || this.#keys.get(address)?.isDenied);
 	}
 
@@ -114,7 +114,7 @@ export class AccountReader {
 	}
 
 	/** Resolves an ID address, and asks our wallet for its key. If the wallet cannot be asked, its last answer stays. */
-	async #keyOf(id: string, epoch: number, at: TipSetKey): Promise<Key> {
+	async keyOf(id: string, epoch: number, at: TipSetKey): Promise<Key> {
 		const cached = this.#keys.get(id);
 		// If the last lookup found no key, the entry has the ID address instead, and holds only until its pause is over.
 		const isCacheValid = cached !== undefined && (cached.key !== id || epoch - cached.askedEpoch < cached.pauseEpochs);

@@ -14,28 +14,30 @@
  */
 import { minerAddress } from '../../../../../codec/chain/address.ts';
 import type { ChainView } from '../../../../../core/api.ts';
-import type { MinerInfo, TipSetKey } from '../../../../../domain/chain/chain.ts';
+import type { TipSetKey } from '../../../../../domain/chain/chain.ts';
 import { expected, isPosterError } from '../../../../../domain/errors.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
 import { limits } from '../../../../../domain/limits.ts';
 import { sendsNothing } from '../../../../../domain/modes/mode.ts';
 import type { Facts } from '../../../../../domain/monitoring/alarms.ts';
 import type { Challenge } from '../../../../../domain/work.ts';
-import type { RpcTarget } from '../../../../../miner-protocols/rpc-client.ts';
 import type { Needs } from '../../../../base/node-base.ts';
-import type { Accounts, PaymentFault, Program } from '../../../../programs/common/program.ts';
+import type { Account, Accounts, PaymentFault, Program } from '../../../../programs/common/program.ts';
 import { setupsIn } from '../../../../programs/common/setup.ts';
 import { unprovenIn } from '../deadlines/activity.ts';
 import type { SoftwareSources } from '../deadlines/deadline-watch.ts';
 import { usualMargin } from '../deadlines/usual-time.ts';
 import { findSoftware } from '../find-software.ts';
 import { targetsOf } from '../probes/probe.ts';
+import { MINING, passedProbesIn } from '../probes/probe-results.ts';
 import { AccountReader } from './accounts.ts';
 
 /** The epochs between two checks of a miner. */
 const CHECK_EPOCHS = 4;
 
 type Sources = SoftwareSources & Needs<'settings'>;
+
+type Signer = Pick<Account, 'address' | 'key'>;
 
 interface Checked {
 	readonly epoch: number;
@@ -86,7 +88,13 @@ export class SoftwareFunds {
 		const state = health.state(view.miner);
 		if (state === undefined) return undefined;
 		const { program, setup } = findSoftware(members.list(), setupsIn(values), view.miner);
-		if (!softwarePays(view)) return setup.isMiningOff ? null : this.#blockKeyFault(view, program, state.info, at);
+		const signsBlocks = !program.hasOwnSigner && !setup.isMiningOff && this.#mines(view.miner);
+		if (!softwarePays(view)) {
+			if (!signsBlocks) return null;
+			const address = state.info.worker;
+			const { key } = await this.#accounts.keyOf(address, view.epoch, at);
+			return this.#blockKeyFault(view.miner, program, { address, key });
+		}
 		const [accounts, reserved, senders] = await Promise.all([
 			this.#accounts.read(view, state.info, at),
 			this.#accounts.ids(setup.reserved, at),
@@ -103,7 +111,10 @@ export class SoftwareFunds {
 				prices: view,
 				partitions: Math.max(1, ...livePartitions),
 			});
-		if (fault === null) return this.#afterRepair(view, program);
+		if (fault === null) {
+			const unsent = this.#afterRepair(view, program);
+			return unsent ?? (signsBlocks ? this.#blockKeyFault(view.miner, program, accounts.worker) : null);
+		}
 		// A fault with a severity is only a warning. With a low fee limit the message is sent too, and waits in the mpool.
 		const failsToSend = fault.severity === undefined && fault.code !== 'wallet-fee-cap';
 		if (failsToSend) this.#unpaidEpochs.set(view.miner, view.epoch);
@@ -118,12 +129,8 @@ export class SoftwareFunds {
 		program: Program,
 		{ owner, worker, controls }: Accounts,
 	): Promise<PaymentFault | null> {
-		const daemon = this.#signingDaemon(miner, program);
-		const accounts = [worker, owner, ...controls];
-		const keys = accounts.flatMap(({ address, key }) => (key === address ? [] : key));
-		if (daemon === undefined || keys.length === 0 || !this.#accounts.areAllDenied(accounts)) return null;
-		if (!(await this.#lacksAll(miner, daemon, keys))) return null;
-		const { host } = new URL(daemon.label);
+		const host = await this.#daemonWithout(miner, program, [worker, owner, ...controls]);
+		if (host === undefined) return null;
 		return {
 			code: 'wallet-no-key',
 			sender: worker.address,
@@ -132,43 +139,46 @@ export class SoftwareFunds {
 		};
 	}
 
+	/** A Curio cluster may leave the blocks to another program. While no machine answers, an open alarm stays. */
+	#mines(miner: ActorId): boolean {
+		const { core, values } = this.#sources;
+		const hasPassed = passedProbesIn(values);
+		return hasPassed(core.self, 'caller-process', miner) ? hasPassed(core.self, MINING, miner) : this.#hadNoKey(miner);
+	}
+
+	#hadNoKey(miner: ActorId): boolean {
+		return this.#checked.get(miner)?.facts?.code === 'wallet-no-key';
+	}
+
 	/** Only the worker signs blocks. */
-	async #blockKeyFault(
-		{ miner, epoch }: ChainView,
-		program: Program,
-		{ worker }: MinerInfo,
-		at: TipSetKey,
-	): Promise<Facts<'sender-refused'> | null> {
-		const daemon = this.#signingDaemon(miner, program);
-		if (daemon === undefined) return null;
-		const key = await this.#accounts.keyAddress(worker, epoch, at);
-		if (key === worker || !(await this.#lacksAll(miner, daemon, [key]))) return null;
-		const { host } = new URL(daemon.label);
+	async #blockKeyFault(miner: ActorId, program: Program, worker: Signer): Promise<Facts<'sender-refused'> | null> {
+		const host = await this.#daemonWithout(miner, program, [worker]);
+		if (host === undefined) return null;
 		return {
 			component: 'block',
 			miner: minerAddress(miner),
 			code: 'wallet-no-key',
-			sender: worker,
+			sender: worker.address,
 			title: `${program.name} mines no blocks`,
 			reason: `${program.name} cannot sign a block. The wallet of its full node on ${host} has no key of the miner's worker.`,
-			advice: importAdvice(program, host, key),
+			advice: importAdvice(program, host, worker.key),
 		};
 	}
 
-	/** The full node whose wallet signs for the software, according to its entry. */
-	#signingDaemon(miner: ActorId, { hasOwnSigner }: Program): RpcTarget | undefined {
-		const record = this.#sources.settings.current.minerSoftware?.find(({ miners }) => miners.includes(miner));
-		return hasOwnSigner || record === undefined ? undefined : targetsOf(record).fullNodes[0];
-	}
-
 	/**
-	 * Asks that very wallet, because our fallbacks need none of the miner's keys. This is false if the daemon is none of
-	 * our full nodes. A failed call keeps the last result.
+	 * The host of the software's full node, if that is one of ours and has none of these keys. We ask that very wallet,
+	 * because the denial may have come from a fallback, which needs no keys. A failed call keeps the last result.
 	 */
-	async #lacksAll(miner: ActorId, { href }: RpcTarget, keys: readonly string[]): Promise<boolean> {
-		const answers = await Promise.all(keys.map((key) => this.#sources.chain.walletHasAt(href, key).catch(expected)));
-		const hadNoKey = this.#checked.get(miner)?.facts?.code === 'wallet-no-key';
-		return answers.every((answer) => (isPosterError(answer) ? hadNoKey : answer === false));
+	async #daemonWithout(miner: ActorId, program: Program, accounts: readonly Signer[]): Promise<string | undefined> {
+		const { settings, chain } = this.#sources;
+		if (program.hasOwnSigner || !this.#accounts.areAllDenied(accounts)) return undefined;
+		const record = settings.current.minerSoftware?.find(({ miners }) => miners.includes(miner));
+		const [daemon] = record === undefined ? [] : targetsOf(record).fullNodes;
+		const keys = accounts.flatMap(({ address, key }) => (key === address ? [] : key));
+		if (daemon === undefined || keys.length === 0) return undefined;
+		const answers = await Promise.all(keys.map((key) => chain.walletHasAt(daemon.href, key).catch(expected)));
+		const lacksAll = answers.every((answer) => (isPosterError(answer) ? this.#hadNoKey(miner) : answer === false));
+		return lacksAll ? new URL(daemon.label).host : undefined;
 	}
 
 	/**

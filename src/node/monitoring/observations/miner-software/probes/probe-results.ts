@@ -18,6 +18,9 @@ export const PASSED_PROBES = renewedValue(
 	z.record(z.string(), z.array(z.int())),
 );
 
+/** A further key of `PASSED_PROBES`: the miners for which a working machine runs WinningPoSt. */
+export const MINING = 'mining';
+
 export type HasPassed = (member: NodeId, part: string, miner: ActorId) => boolean;
 
 /** A member's last result stays published after it dies, so also check that the member is up. */

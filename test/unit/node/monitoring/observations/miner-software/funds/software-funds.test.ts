@@ -24,11 +24,13 @@ function watch(
 		daemon = 'other:1234',
 		ownWallet = wallet,
 		mode = 'watch',
+		mining = [1000],
 	} = {},
 ) {
 	let epoch = 0;
 	let raised = new Map();
 	const funds = new SoftwareFunds({
+		core: { self: 'self' },
 		chain: {
 			actor: async (id) => ({ balance: parseFil(`${fil[id] ?? 0}`), nonce: 0 }),
 			accountKey: async (id) => `key-${id}`,
@@ -50,7 +52,10 @@ function watch(
 			],
 		},
 		values: {
-			list: ({ name }) => (name === 'wallet-keys' ? [] : [{ subject: '1000', value: { ...UNKNOWN_SETUP, ...setup } }]),
+			list: ({ name }) => {
+				if (name === 'software-probes') return [{ author: 'self', value: { 'caller-process': [1000], mining } }];
+				return name === 'wallet-keys' ? [] : [{ subject: '1000', value: { ...UNKNOWN_SETUP, ...setup } }];
+			},
 			publish: () => undefined,
 		},
 		alarms: { replace: (_code, all) => (raised = all) },
@@ -74,7 +79,7 @@ for (const [name, expected, ...setup] of [
 	['Lotus without the key of its rich control address', 'critical f02', 'lotus', DEFAULTS, { f03: 100, f02: 1 }, { wallet: ['f02'] }],
 	["Lotus on another full node than the mesh's", undefined, 'lotus', DEFAULTS, { f03: 100 }, { wallet: [] }],
 	['Lotus on our full node, which has lost its keys', 'critical f02', 'lotus', DEFAULTS, { f03: 100 }, { wallet: [], daemon: 'ours:1234' }],
-	['Lotus on our full node, which has only a control key', undefined, 'lotus', DEFAULTS, { f03: 100 }, { wallet: ['f03'], daemon: 'ours:1234' }],
+	['Lotus on our full node, which has only a control key', 'critical f02', 'lotus', DEFAULTS, { f03: 100 }, { wallet: ['f03'], daemon: 'ours:1234' }],
 	['Lotus on our first full node, while we follow one without keys', undefined, 'lotus', DEFAULTS, { f03: 100 }, { wallet: [], ownWallet: ['f02'], daemon: 'ours:1234' }],
 	['Lotus on our full node, whose wallet we may not ask', undefined, 'lotus', DEFAULTS, { f03: 100 }, { wallet: null, daemon: 'ours:1234' }],
 	['Lotus without funds in standby', undefined, 'lotus', DEFAULTS, {}, { mode: 'standby', daemon: 'ours:1234' }],
@@ -82,6 +87,7 @@ for (const [name, expected, ...setup] of [
 	["Lotus in active mode, with only the worker's key", undefined, 'lotus', DEFAULTS, {}, { mode: 'active', wallet: ['f02'], daemon: 'ours:1234' }],
 	["Lotus in active mode, on another full node than the mesh's", undefined, 'lotus', DEFAULTS, {}, { mode: 'active', wallet: [] }],
 	['Lotus in active mode, without keys and without mining', undefined, 'lotus', { ...DEFAULTS, isMiningOff: true }, {}, { mode: 'active', wallet: [], daemon: 'ours:1234' }],
+	['Curio that only proves, with only a control key', undefined, 'curio', DEFAULTS, { f03: 100 }, { mining: [], wallet: ['f03'], daemon: 'ours:1234' }],
 	['Damocles on our full node, which needs no key', undefined, 'damocles', {}, { f03: 100 }, { wallet: [], daemon: 'ours:1234' }],
 	['Curio with one poor control address of two', 'critical f04', 'curio', DEFAULTS, { f03: 100, f04: 2 }],
 	['Curio that reserves its poor control address for sealing', undefined, 'curio', { ...DEFAULTS, reserved: ['key-f04'] }, { f03: 100, f04: 2 }],
