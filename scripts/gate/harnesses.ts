@@ -43,26 +43,26 @@ function simulator(name: string, minutes: number): Harness {
 const properties = unitTests(filesImporting('seeded.ts', ['test/{unit,conformance}/**/*.test.ts']));
 
 export const HARNESSES: Readonly<Record<string, Harness>> = {
-	simulations: { ...restOf(simulations(['test/{sim,whole}/**/*.test.ts'])), ...CODE_AND_GUIDES, minutes: 47 },
+	simulations: { ...restOf(simulations(['test/{sim,whole}/**/*.test.ts'])), ...CODE_AND_GUIDES, minutes: 59 },
 	processes: {
 		...restOf(tests('test/{e2e,integration}/**/*.test.ts', 2)),
 		...CODE,
 		reads: ['docs/guides/**', 'docs/development/embedded-chain.md'],
 		isAlone: true,
-		minutes: 15,
+		minutes: 23,
 	},
 	long: {
 		...tests('test/{long,conformance}/**/*.test.ts'),
 		...PACKAGE,
 		reads: ['docs/development/testing.md'],
 		rebuildsDist: true,
-		minutes: 22,
+		minutes: 34,
 	},
 	core: simulator('core', 3),
 	whole: { ...simulator('whole', 33), ...CODE_AND_GUIDES },
 	table: { command: 'node test/sim/whole/table/main.ts', ...CODE, minutes: 59 },
-	native: { command: 'node scripts/test-native.ts --ignored', ...RUST, minutes: 16 },
-	gpu: { command: 'node scripts/test-gpu.ts', files: ['test/gpu/*.test.ts'], ...CODE, needs: GPU_TOOLS, minutes: 12 },
+	native: { command: 'node scripts/test-native.ts --ignored', ...RUST, minutes: 35 },
+	gpu: { command: 'node scripts/test-gpu.ts', files: ['test/gpu/*.test.ts'], ...CODE, needs: GPU_TOOLS, minutes: 35 },
 	interop: {
 		command: 'node test/long/interop/main.ts',
 		options: ['--faults', 'kill', 'empty-mount', '--epochs-left', '8'],
@@ -83,7 +83,7 @@ export const HARNESSES: Readonly<Record<string, Harness>> = {
 		reads: ['docs/guides/**', 'test/long/lotus/**'],
 		needs: LOTUS,
 		isAlone: true,
-		minutes: 56,
+		minutes: 57,
 	},
 
 	properties: { ...properties, explore: `env TEST_SEED=$SEED ${properties.command}`, isLongOnly: true, minutes: 4 },

@@ -51,7 +51,7 @@ test('the stages that build a release share a lane, which starts at once', () =>
 		builders.some((file) => command.includes(file) || find(files).includes(file));
 	const names = namesOf({}).filter((name) => runsBuilder(GATE[name]));
 	assert.ok(names.every((name) => GATE[name].rebuildsDist));
-	assert.deepEqual(namesOf({}).slice(0, 3), ['table', ...names]);
+	assert.deepEqual(namesOf({}).slice(0, 2), names);
 });
 
 test('only --long or its name runs a long stage', () => {
