@@ -68,6 +68,9 @@ test('init and import bring in only what is new, and one bad miner changes nothi
 		params,
 		'--listen',
 		'127.0.0.1:0',
+		// The tests mine in bursts. A node that measured the epoch from those would soon report the chain as stalled.
+		'--epoch',
+		'30s',
 	];
 	await succeeds('init', '--home', home, '--attach', 'curio', '--from', at('base.toml'), '--roles', 'chain', ...flags);
 	const config = await readFile(at('home/config.toml'), 'utf8');
