@@ -37,7 +37,7 @@ export class ClusterNode {
 	async runs(process: OwnedProcess): Promise<void> {
 		this.#process = process;
 		this.#ending = new AbortController();
-		this.addresses = JSON.parse(await process.firstLine).addresses;
+		this.addresses = (await process.started<{ readonly addresses: readonly string[] }>()).addresses;
 		this.#control = await connectControl(this.home.paths.root);
 		const { signal } = this.#ending;
 		void this.#deliver(await this.#control.events(signal), signal);

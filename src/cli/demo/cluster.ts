@@ -59,7 +59,7 @@ export class Cluster {
 				...['--full-nodes', String(plan.fullNodes ?? 1)],
 			);
 			const process = await processes.start('chain', command, environment(plan.native));
-			const started = JSON.parse(await process.firstLine) as ChainStarted;
+			const started = await process.started<ChainStarted>();
 			return new Cluster(folder, plan.native, await DevnetClient.open(started), processes, process);
 		} catch (error) {
 			await processes.close();

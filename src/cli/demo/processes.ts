@@ -60,6 +60,15 @@ export class OwnedProcess {
 		return this.#first.promise;
 	}
 
+	/** What a command with `--json` prints once it is ready. If it prints an error instead, this rejects with that. */
+	async started<Report>(): Promise<Report> {
+		const printed = JSON.parse(await this.firstLine);
+		if (printed.error === undefined) return printed;
+		throw new PosterError('demo-process', `${this.name} did not start: ${printed.error.message}`, {
+			advice: printed.error.advice ?? `See its log: ${this.logFile}`,
+		});
+	}
+
 	kill(signal: NodeJS.Signals): void {
 		this.#child.kill(signal);
 	}
