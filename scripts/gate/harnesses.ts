@@ -59,7 +59,7 @@ export const HARNESSES: Readonly<Record<string, Harness>> = {
 		minutes: 34,
 	},
 	core: simulator('core', 3),
-	whole: { ...simulator('whole', 33), ...CODE_AND_GUIDES },
+	whole: { ...simulator('whole', 53), ...CODE_AND_GUIDES },
 	table: { command: 'node test/sim/whole/table/main.ts', ...CODE, minutes: 59 },
 	native: { command: 'node scripts/test-native.ts --ignored', ...RUST, minutes: 35 },
 	gpu: { command: 'node scripts/test-gpu.ts', files: ['test/gpu/*.test.ts'], ...CODE, needs: GPU_TOOLS, minutes: 35 },

@@ -82,7 +82,7 @@ export class SoftwareFunds {
 		this.#sources.alarms.replace('sender-refused', new Map(faults.map((facts) => [subjectOf(facts), facts])));
 	}
 
-	/** Null if the software can pay. Undefined until the miner's state is known. */
+	/** Null if the software can sign and pay. Undefined until the miner's state is known. */
 	async #check(view: ChainView, at: TipSetKey): Promise<Facts<'sender-refused'> | null | undefined> {
 		const { health, members, values } = this.#sources;
 		const state = health.state(view.miner);
@@ -168,6 +168,9 @@ export class SoftwareFunds {
 	/**
 	 * The host of the software's full node, if that is one of ours and has none of these keys. We ask that very wallet,
 	 * because the denial may have come from a fallback, which needs no keys. A failed call keeps the last result.
+	 *
+	 * Lotus and Curio sign with the first of their full nodes while it works, and try no other wallet for a missing key
+	 * (`makeNodeProxy` in Lotus's cli/util/api.go, `FullNodeProxy` in Curio's deps/apiinfo.go).
 	 */
 	async #daemonWithout(miner: ActorId, program: Program, accounts: readonly Signer[]): Promise<string | undefined> {
 		const { settings, chain } = this.#sources;
