@@ -111,12 +111,13 @@ export class SoftwareFunds {
 				prices: view,
 				partitions: Math.max(1, ...livePartitions),
 			});
-		if (fault === null) {
-			const unsent = this.#afterRepair(view, program);
-			return unsent ?? (signsBlocks ? this.#blockKeyFault(view.miner, program, accounts.worker) : null);
-		}
-		// A fault with a severity is only a warning. With a low fee limit the message is sent too, and waits in the mpool.
-		const failsToSend = fault.severity === undefined && fault.code !== 'wallet-fee-cap';
+		// A warning about funds can stand for months, so it must not hide the page for lost blocks.
+		const pages = fault !== null && fault.severity === undefined;
+		const noBlocks = signsBlocks && !pages ? await this.#blockKeyFault(view.miner, program, accounts.worker) : null;
+		if (fault === null) return this.#afterRepair(view, program) ?? noBlocks;
+		if (noBlocks !== null) return noBlocks;
+		// With a low fee limit the message is sent too, and waits in the mpool.
+		const failsToSend = pages && fault.code !== 'wallet-fee-cap';
 		if (failsToSend) this.#unpaidEpochs.set(view.miner, view.epoch);
 		const resend = failsToSend ? unsentIn(view, program)?.advice : undefined;
 		const advice = resend === undefined ? fault.advice : `${fault.advice} ${resend}`;

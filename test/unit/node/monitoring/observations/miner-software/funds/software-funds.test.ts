@@ -94,6 +94,8 @@ for (const [name, expected, ...setup] of [
 	['Curio without MaximizeFeeCap', undefined, 'curio', { maximizesCap: false }, { f03: 2 }],
 	['Curio with unknown settings', 'warning f03', 'curio', {}, { f02: 100, f03: 2 }],
 	['Curio with the funds for one message and two partitions', 'warning f03', 'curio', DEFAULTS, { f03: 6 }, { partitions: 2 }],
+	["Curio with low funds, and without the worker's key", 'critical f02', 'curio', DEFAULTS, { f03: 6 }, { partitions: 2, wallet: ['f03'], daemon: 'ours:1234' }],
+	["Curio with low funds, and with the worker's key", 'warning f03', 'curio', DEFAULTS, { f03: 6 }, { partitions: 2, wallet: ['f02', 'f03'], daemon: 'ours:1234' }],
 	['Damocles with 1 FIL', undefined, 'damocles', {}, { f03: 1 }],
 	['Damocles with a sender that the miner has dropped', 'critical f02', 'damocles', { senders: ['f09'] }, { f02: 100 }],
 	["Damocles above the messager's default limit", 'warning f02', 'damocles', {}, { f02: 100 }, { baseFee: 4n * 10n ** 9n }],
