@@ -115,6 +115,9 @@ test('parameters are pinned only for a card, in granted and free memory that no 
 	assert.equal(mode(`[${GPU}]`, { ...small, freeBytes: 72 * GB }), 'low');
 	assert.equal(mode(`[${GPU}]`, small, 'memory_bytes = "68 GiB"'), 'pinned');
 	assert.equal(mode(`[${GPU}]`, small, 'memory_bytes = "67 GiB"'), 'low');
+	const withReserve = `[${GPU}, { reserve = true }]`;
+	assert.equal(mode(withReserve, small, 'memory_bytes = "81 GiB"'), 'pinned');
+	assert.equal(mode(withReserve, small, 'memory_bytes = "80 GiB"'), 'low');
 	const fitsFallback = withGb(135);
 	assert.equal(mode(`[${GPU}]`, fitsFallback), 'streaming');
 	assert.equal(mode(`[${GPU}, ${GPU}]`, fitsFallback), 'pinned');
